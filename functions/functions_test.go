@@ -2,6 +2,7 @@ package functions
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"regexp"
@@ -87,6 +88,42 @@ func TestKeysHaveOneHome(t *testing.T) {
 		case !regexp.MustCompile("(?m)^[|].*`" + name + "`").Match(page):
 			t.Errorf("%s writes a key: add it to the table in core/key/README.md", name)
 		}
+	}
+}
+
+// base/job/README.md lists exactly the rows of chore and the internal settings that the functions use, and who sets each setting.
+func TestHiddenStateIsListed(t *testing.T) {
+	page, err := os.ReadFile("base/job/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows, _, _ := strings.Cut(string(page), "## When the clock")
+	listed := map[string]string{} // the second cell, by the name without its variable part
+	for _, m := range regexp.MustCompile("(?m)^[|] `([a-z_. ]+)[A-Z]*` [|]([^|]*)").FindAllStringSubmatch(rows, -1) {
+		listed[m[1]] = m[2]
+	}
+	unused := maps.Clone(listed)
+	row := regexp.MustCompile(`(?:_lock_job\(\w+, |v_name (?:constant )?text := |into pgqueue\.chore [^;']*|` +
+		`pgqueue\.chore \w\b[^;]*?\.name (?:=|between) )'([^']+)'`)
+	setting := regexp.MustCompile(`set_config\('(pgqueue\.\w+)'`)
+	for file, code := range bodies(t) {
+		if strings.Contains(code, "pgqueue.chore") || strings.Contains(code, "_lock_job") {
+			for _, m := range row.FindAllStringSubmatch(code, -1) {
+				name := strings.TrimSuffix(m[1], "watch") // of "runner of JOB"
+				if delete(unused, name); listed[name] == "" {
+					t.Errorf("%s uses the row %q of chore: add it to base/job/README.md", file, name)
+				}
+			}
+		}
+		for _, m := range setting.FindAllStringSubmatch(code, -1) {
+			name := functionIn(file)
+			if delete(unused, m[1]); name != "set_audit_context" && !strings.Contains(listed[m[1]], "`"+name+"`") {
+				t.Errorf("%s sets %s: add that to base/job/README.md", name, m[1])
+			}
+		}
+	}
+	for name := range unused {
+		t.Errorf("base/job/README.md lists %q, which no function uses", name)
 	}
 }
 

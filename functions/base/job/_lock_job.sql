@@ -6,7 +6,11 @@
 -- returning null, the function then tries up to three substitute rows by the same rules. For the job 'archive', they are named 'archive 2',
 -- 'archive 3' and 'archive 4'. A caller that gets a substitute row must do the job in a way that is safe if the stalled session resumes. If
 -- p_overdue is null, no substitutes are tried.
-create or replace function pgqueue._lock_job(p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null)
+--
+-- p_max_pause: how far ahead the job's due time is ever set. A later one means that the clock was set back, and counts as overdue.
+create or replace function pgqueue._lock_job(
+	p_namespace text, p_name text, p_due_by timestamptz, p_overdue interval default null,
+	p_max_pause interval default {{ template "longest job interval" }})
 returns pgqueue.chore
 language plpgsql
 volatile
@@ -23,7 +27,10 @@ begin
 		select c.due_at into v_due from pgqueue.chore c where c.namespace = p_namespace and c.name between v_name and v_name
 		order by c.name desc limit 1;
 		if v_due > p_due_by then
-			return null;
+			if v_due <= v_now + p_max_pause then
+				return null;
+			end if;
+			v_due := '-infinity';
 		elsif not found then
 			v_lock_timeout := current_setting('lock_timeout');
 			begin
@@ -38,8 +45,8 @@ begin
 		end if;
 		select c.* into v_chore
 		from pgqueue.chore c
-		where c.namespace = p_namespace and c.name between v_name and v_name and c.due_at <= p_due_by
-			and pgqueue._lockable(c.xmin, c.xmax, c.tableoid, c.ctid)
+		where c.namespace = p_namespace and c.name between v_name and v_name
+			and (c.due_at <= p_due_by or c.due_at > v_now + p_max_pause) and pgqueue._lockable(c.xmin, c.xmax, c.tableoid, c.ctid)
 		order by c.name desc
 		limit 1
 		for update skip locked;

@@ -28,6 +28,11 @@ begin
 	elsif p.ranges is null then
 		p.searched_from := null;
 		return p;
+	elsif p.valid_at > p_now + {{ template "max clock skew" }} then -- the clock was set back further than the search below reaches
+		p.ranges := null;
+		p.searched_from := '-infinity';
+		p.expires_at := p_now;
+		return p;
 	end if;
 	-- Choose how far back to search for new and requeued tasks. The saved ranges cover the tasks written before p.valid_at, with two
 	-- exceptions.

@@ -1,7 +1,8 @@
 -- Runs one bounded step of sequence maintenance. Normally, the transaction that ends a task also unblocks the next task of its sequence. If
 -- it cannot, it sets check_at on the ended task's row in sequence_entry. This function passes such rows to _check_sequences, newest first.
--- A searching step also samples 100 sequences to find any whose first task was deleted manually. Other steps read only the rows whose
--- check_at is in the last 10 seconds, because the older part of the index on check_at is full of dead entries.
+-- A searching step also samples 100 sequences to find any whose first task was deleted manually, or whose check_at is in the future
+-- because the clock was set back. Other steps read only the rows whose check_at is in the last 10 seconds, because the older part of the
+-- index on check_at is full of dead entries.
 create or replace function pgqueue._sweep_sequences(p_sweep pgqueue._sweep)
 returns pgqueue._sweep
 language plpgsql
@@ -15,7 +16,7 @@ declare
 	v_start constant uuid := gen_random_uuid();
 	v_skipped bigint;
 	v_checks tid[];
-	v_deleted tid[];
+	v_sampled tid[];
 	v_batch record;
 	v_full boolean;
 begin
@@ -33,7 +34,7 @@ begin
 	if s.searching then
 		-- Sample 100 sequences, starting at a random key and wrapping around. The keys are hashes and thus evenly distributed, so repeated
 		-- calls eventually visit every sequence without having to store a cursor.
-		select array_agg(e.row_id) into v_deleted
+		select array_agg(e.row_id) into v_sampled
 		from (
 			(select l.key, 1 as part from pgqueue.sequence_lock l where l.namespace = v_namespace and l.key >= v_start order by l.key
 				limit 100)
@@ -43,15 +44,15 @@ begin
 			limit 100
 		) k
 		cross join lateral (
-			select o.ctid as row_id, o.task_id from pgqueue.sequence_entry o
+			select o.ctid as row_id, o.task_id, o.check_at, o.idle from pgqueue.sequence_entry o
 			where o.namespace = v_namespace and o.key = k.key
 			order by o.number
 			limit 1
 		) e
-		where e.task_id is not null
-			and (select true from pgqueue.task t where t.namespace = v_namespace and t.id = e.task_id limit 1) is null;
+		where case when e.task_id is null then e.check_at > v_now and e.idle is not true
+			else (select true from pgqueue.task t where t.namespace = v_namespace and t.id = e.task_id limit 1) is null end;
 	end if;
-	v_batch := pgqueue._run_batch(v_namespace, 'check sequences', (v_checks || v_deleted)::text[], v_now);
+	v_batch := pgqueue._run_batch(v_namespace, 'check sequences', (v_checks || v_sampled)::text[], v_now);
 	if v_batch.woken is not null then -- a sequence has advanced to its next task
 		s.woken := s.woken || v_batch.woken;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});

@@ -1,3 +1,5 @@
+{{- /* The time between two passes. */ -}}
+{{- $pause := "interval '1 hour'" -}}
 -- Deletes up to p_max expired rows from each table of the audit log, and returns whether more may be left.
 --
 -- A pass over the log starts every hour, and can take several calls. It deletes from audit_task first, and then from audit_part. Each call
@@ -28,7 +30,7 @@ begin
 		perform from pgqueue.audit_part p where p.namespace = p_namespace and p.id < v_before order by p.id limit 1;
 	end if;
 	if found then
-		v_chore := pgqueue._lock_job(p_namespace, 'audit', p_now);
+		v_chore := pgqueue._lock_job(p_namespace, 'audit', p_now, null, {{ $pause }});
 	end if;
 	if v_chore.name is null then
 		return false;
@@ -64,7 +66,7 @@ begin
 	end if;
 
 	v_chore.position := case when v_more then jsonb_build_object('task_part', v_task_part, 'number', v_number, 'part', v_part)::text end;
-	v_chore.due_at := case when v_more then p_now else p_now + interval '1 hour' end;
+	v_chore.due_at := case when v_more then p_now else p_now + {{ $pause }} end;
 	update pgqueue.chore c
 	set position = v_chore.position, due_at = v_chore.due_at
 	where c.namespace = p_namespace and c.name = v_chore.name;

@@ -1,3 +1,5 @@
+{{- /* The longest time between two searches beside an old snapshot. */ -}}
+{{- $maxSearchPause := "interval '5 minutes'" -}}
 -- Runs one bounded step of each job for waiting tasks, and returns the step's state (see "Maintenance" in README.md). The cursors are saved
 -- in the table chore, in the row 'wake'. If that row is not due by p_due_by or cannot be locked (see _lock_job), the function does nothing
 -- and returns null. p_time_limit applies to each job whose cost depends on what the tasks have stored; see _run_slices.
@@ -19,9 +21,11 @@ declare
 begin
 	if v_chore.name is null then
 		return null;
+	elsif v_chore.due_at > v_now + {{ template "longest job interval" }} then -- the clock was set back, and the cursors have times too
+		s.cursors := '{}';
 	end if;
 	if p_due_by < 'infinity' and not s.substitute and pgqueue._cleanup_deferred(p_namespace) then
-		v_search := pgqueue._lock_job(p_namespace, 'search', v_now);
+		v_search := pgqueue._lock_job(p_namespace, 'search', v_now, null, {{ $maxSearchPause }});
 		s.searching := v_search.name is not null;
 	end if;
 
@@ -35,7 +39,7 @@ begin
 	s := pgqueue._sweep_resource_keys(s); -- after pauses, so that a key's free slots do not go to paused tasks
 
 	if v_search.name is not null then
-		v_search.due_at := v_now + 100 * (pgqueue._now() - v_now);
+		v_search.due_at := v_now + least(100 * (pgqueue._now() - v_now), {{ $maxSearchPause }});
 		v_search.position := s.found::text;
 		update pgqueue.chore c set due_at = v_search.due_at, position = v_search.position
 		where c.namespace = p_namespace and c.name = 'search';

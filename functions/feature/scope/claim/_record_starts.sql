@@ -5,7 +5,8 @@
 -- p_costs: see _save_capacities.
 --
 -- The function also deletes the buckets that have become two periods old since the key's previous start. It does not look further back,
--- where an old snapshot may keep any number of dead index entries.
+-- where an old snapshot may keep any number of dead index entries. After the clock was set back, it deletes those that
+-- _read_rates ignores instead, or they would stop the key when their time comes again.
 --
 -- A key without a new start keeps its buckets. A stalled claim may still need them, and only a much later start tells it that some are
 -- missing (see _read_rates).
@@ -34,13 +35,16 @@ begin
 	select array_agg(k.row_id) into v_expired
 	from unnest(v_keys, v_kept) i (key, kept)
 	cross join lateral (
-		select least(o.started_at, o.last_at) as at from pgqueue.resource_start o
+		select least(o.started_at, o.last_at) as at, p_now + {{ template "max clock skew" }} + i.kept / 2 as horizon
+		from pgqueue.resource_start o
 		where o.namespace = p_namespace and o.key = i.key and o.tasks > 0
 		order by o.started_at desc limit 1
 	) l
 	cross join lateral (
 		select o.ctid as row_id from pgqueue.resource_start o
-		where o.namespace = p_namespace and o.key = i.key and o.started_at >= l.at - i.kept and o.started_at < p_now - i.kept
+		where o.namespace = p_namespace and o.key = i.key
+			and o.started_at >= case when l.at > l.horizon then l.horizon else l.at - i.kept end
+			and o.started_at < case when l.at > l.horizon then 'infinity' else p_now - i.kept end
 		order by o.started_at limit {{ $maxDeleted }}
 	) k;
 	if v_expired is not null then

@@ -1,5 +1,5 @@
 -- Part of _read_capacities. For each key with a rate, it lowers the field "free" to what the rate allows, and sets budget, grows_at and,
--- unless the key is closed, opens_at.
+-- unless the key is closed, opens_at. It ignores the starts that lie far in the future because the clock was set back.
 create or replace function pgqueue._read_rates(p_namespace text, p_capacities pgqueue._key_capacity[], p_now timestamptz)
 returns pgqueue._key_capacity[]
 language plpgsql
@@ -10,6 +10,7 @@ declare
 	v_capacity pgqueue._key_capacity;
 	v_rate record;
 	v_missing bigint;
+	v_latest constant timestamptz := pgqueue._now() + {{ template "max clock skew" }};
 begin
 	for v_rate in
 		select r.ordinality::integer as index, p.length, b.*
@@ -25,6 +26,7 @@ begin
 				select least(o.started_at, o.last_at) as at, o.tasks + o.extra as used
 				from pgqueue.resource_start o
 				where o.namespace = p_namespace and o.key = r.key and o.started_at > p.start and least(o.started_at, o.last_at) > p.start
+					and least(o.started_at, o.last_at) <= v_latest + p.length
 				order by 1
 			) s
 		) b
