@@ -143,7 +143,11 @@ create type pgqueue._ended_task as (
 	resource_keys text[],
 	grouped boolean,
 	-- The status of a task that has ended and has a sequence key; otherwise null.
-	sequence_status pgqueue.task_status
+	sequence_status pgqueue.task_status,
+	-- The lease under which the task has run, if any; see _wake.
+	lease_id uuid,
+	-- The task's due time.
+	run_after timestamptz
 );
 
 -- How many tasks of a queue and type expired at one time.

@@ -3046,7 +3046,7 @@ create table pgqueue.chore ( -- table
 	name text not null,
 	-- When the job is next due.
 	due_at timestamptz not null,
-	-- The task or key after which an incremental job resumes; null to start from the beginning.
+	-- The state of the row, in a format that functions/base/job/README.md describes.
 	"position" text,
 	-- Unused.
 	group_position text,

@@ -22,6 +22,21 @@ import (
 // The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
 // Those beyond the sample need PGQUEUE_TEST_LONG=1.
 func TestS5_L1_J1_ProgressModel(t *testing.T) {
+	playHistories(t, slow.Size(28, 240), drawProgressHistory)
+}
+
+// S5, S6: the same checks, for two services that share a key.
+func TestS5_ProgressModelOfServices(t *testing.T) { playHistories(t, slow.Size(2, 24), drawServices) }
+
+// S5, S25: the same checks, for tenants' keys beside a shared one.
+func TestS5_ProgressModelOfTenants(t *testing.T) { playHistories(t, slow.Size(2, 24), drawTenants) }
+
+// S5, S25, L1: the same checks, for the first claim of a large worker.
+func TestS5_ProgressModelOfLargeClaims(t *testing.T) {
+	playHistories(t, slow.Size(2, 8), drawLargeClaim)
+}
+
+func playHistories(t *testing.T, count int, draw func(*rand.Rand, int) *progressHistory) {
 	slow.Test(t)
 	t.Parallel()
 	var histories, checked atomic.Int64
@@ -30,8 +45,8 @@ func TestS5_L1_J1_ProgressModel(t *testing.T) {
 			t.Errorf("only %d of %d histories have tested anything", checked.Load(), histories.Load())
 		}
 	})
-	play := func(prefix string, index int, draw func(*rand.Rand, int) *progressHistory) {
-		t.Run(fmt.Sprintf("%s%03d", prefix, index), func(t *testing.T) {
+	for index := range count {
+		t.Run(fmt.Sprintf("%03d", index), func(t *testing.T) {
 			t.Parallel()
 			rng := slow.Rand(t, index)
 			history := draw(rng, index)
@@ -53,13 +68,5 @@ func TestS5_L1_J1_ProgressModel(t *testing.T) {
 			}
 			r.e.CheckNamespace(t)
 		})
-	}
-	for index := range slow.Size(28, 240) {
-		play("", index, drawProgressHistory)
-	}
-	for index := range slow.Size(2, 24) {
-		play("services", index, drawServices)
-		play("tenants", index, drawTenants)
-		play("large", index, drawLargeClaim)
 	}
 }

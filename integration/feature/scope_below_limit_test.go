@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
@@ -24,6 +26,16 @@ func (q limitEnv) blockAll() {
 	}
 	Exec(q.t, q.Pool, "select pgqueue.close_lease($2::uuid, namespace => $1::text)", q.NS, lease.String())
 	Exec(q.t, q.Pool, "select pgqueue.close_scope('k', delay => '0', namespace => $1::text)", q.NS)
+}
+
+// newBacklog declares a limit, and blocks n tasks on the key k, which has free capacity afterwards. See limit and load.
+func newBacklog(t *testing.T, limit string, n int, fields string) (limitEnv, []uuid.UUID) {
+	t.Helper()
+	q := newLimitEnv(t)
+	q.limit(limit)
+	ids := q.load(n, fields)
+	q.blockAll()
+	return q, ids
 }
 
 // work lets a worker with one slot run a task every 0.1 seconds, for that long.
@@ -78,10 +90,7 @@ func TestS25_KeyThatNoClaimReaches(t *testing.T) {
 func TestS25_ManyTenantsInAWaitList(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLimitEnv(t)
-	q.limit("'k', capacity => 11")
-	q.load(1200, onKey+", 'fairness_key', to_char(i / 4, 'FM000'), 'payload', i / 4")
-	q.blockAll()
+	q, _ := newBacklog(t, "'k', capacity => 11", 1200, onKey+", 'fairness_key', to_char(i / 4, 'FM000'), 'payload', i / 4")
 	q.work(1500 * time.Millisecond)
 	served := map[string]bool{}
 	for range 25 {
@@ -147,10 +156,7 @@ func TestS25_WeightsInAWaitList(t *testing.T) {
 // S25, J1: tenants share the slots of tasks that were running during the last sweep.
 func TestS25_SlotsThatBecomeFree(t *testing.T) {
 	t.Parallel()
-	q := newLimitEnv(t)
-	q.limit("'k', capacity => 21")
-	ids := q.load(200, onKey+", 'fairness_key', 'f' || i / 100")
-	q.blockAll()
+	q, ids := newBacklog(t, "'k', capacity => 21", 200, onKey+", 'fairness_key', 'f' || i / 100")
 	q.after(0)
 	running := q.ClaimMany(t, q.Pool, q.lease, 20)
 	q.after(time.Second)
@@ -164,10 +170,7 @@ func TestS25_SlotsThatBecomeFree(t *testing.T) {
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
 func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	t.Parallel()
-	q := newLimitEnv(t)
-	q.limit("'k', capacity => 3")
-	q.load(50, onKey)
-	q.blockAll()
+	q, _ := newBacklog(t, "'k', capacity => 3", 50, onKey)
 	q.work(1200 * time.Millisecond)
 	before := explainScope(t, q.Env, "k").Waiting
 	for range 10 {
@@ -204,10 +207,7 @@ func TestS22_ReachedLimitKeepsItsWaitList(t *testing.T) {
 		"costs":    {"rate => 25, per => '1 second'", `, 'resource_costs', '{"k": 10}'::jsonb`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			q := newLimitEnv(t)
-			q.limit("'k', " + c.limit)
-			ids := q.load(40, onKey+", 'fairness_key', 'f' || i / 20"+c.fields)
-			q.blockAll()
+			q, ids := newBacklog(t, "'k', "+c.limit, 40, onKey+", 'fairness_key', 'f' || i / 20"+c.fields)
 			for first := 0; first < 8; first += 2 {
 				q.after(1100 * time.Millisecond)
 				q.after(1100 * time.Millisecond)
@@ -224,10 +224,7 @@ func TestS22_ReachedLimitKeepsItsWaitList(t *testing.T) {
 func TestS25_WaitListIsEmptied(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	q := newLimitEnv(t)
-	q.limit("'k', capacity => 4")
-	q.load(121, onKey)
-	q.blockAll()
+	q, _ := newBacklog(t, "'k', capacity => 4", 121, onKey)
 	q.work(100 * time.Millisecond)
 	q.after(59 * time.Second)
 	q.wantBlocked("k", 116)
@@ -261,10 +258,7 @@ func TestS25_LargeClaimKeepsPriorities(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []string{"capacity => 200", "rate => 200, per => '1 second'", "capacity => 200, rate => 100000, per => '1 minute'"} {
 		t.Run(limit, func(t *testing.T) {
-			q := newLimitEnv(t)
-			q.limit("'k', " + limit)
-			q.load(400, onKey+", 'priority', 9")
-			q.blockAll()
+			q, _ := newBacklog(t, "'k', "+limit, 400, onKey+", 'priority', 9")
 			q.work(1500 * time.Millisecond)
 			q.complete(q.ClaimMany(t, q.Pool, q.lease, 3))
 			q.clock.Forward(t, 500*time.Millisecond)

@@ -105,6 +105,7 @@ func TestS6_WokenTaskIsNotBlocked(t *testing.T) {
 		"due from pgqueue.count_blocked(namespace => $1::text)",
 		"blocked from pgqueue.list_fairness_keys(namespace => $1::text)",
 		"waiting from pgqueue.explain_scope('k', $1::text)",
+		"waiting from pgqueue.list_scopes(namespace => $1::text)",
 	} {
 		if got := Value[int](t, q.Pool, "select "+blocked, q.NS); got != 1 {
 			t.Errorf("select %s: %d, want 1", blocked, got)

@@ -182,7 +182,7 @@ func taskBehindAnotherKey(t *testing.T, priority string) {
 	q := newLimitEnv(t)
 	q.limit("'k', capacity => 5")
 	q.load(200, onKey+", 'task_name', 'export', 'priority', 9")
-	q.load(600, "'resource_keys', array['k', 'z'], 'task_name', 'mail', 'priority', "+priority)
+	q.load(3000, "'resource_keys', array['k', 'z'], 'task_name', 'mail', 'priority', "+priority)
 	want := q.load(1, onKey+", 'task_name', 'mail'")
 	q.blockAll()
 	q.limit("'z', capacity => 0")
@@ -240,10 +240,10 @@ func TestS5_BacklogBehindABusyWorker(t *testing.T) {
 	}
 }
 
-// twoServices blocks that many exports and then 200 mails on the key k. It returns the mails, and opens a lease for them as q.lease.
-func (q *limitEnv) twoServices(exports int) []uuid.UUID {
+// twoServices blocks that many exports of a priority, and then 200 mails on the key k. It returns the mails, and opens a lease for them as q.lease.
+func (q *limitEnv) twoServices(exports, priority int) []uuid.UUID {
 	q.t.Helper()
-	q.load(exports, onKey+", 'task_name', 'export'")
+	q.load(exports, fmt.Sprintf("%s, 'task_name', 'export', 'priority', %d", onKey, priority))
 	mails := q.load(200, onKey+", 'task_name', 'mail'")
 	q.blockAll()
 	q.Expire(q.t, q.lease)
@@ -259,17 +259,19 @@ func TestS5_OutcomesPassABusyWorker(t *testing.T) {
 		"retry":    "select pgqueue.fail($1::uuid, 1, 'error', retry_after => '1 hour', namespace => $2::text)",
 		"not kept": "select pgqueue.set_retention('0', namespace => $2::text), pgqueue.complete($1::uuid, 1, namespace => $2::text)",
 	} {
-		t.Run(name, func(t *testing.T) {
-			q := newLimitEnv(t)
-			mails := q.twoServices(200)
-			q.pollFor(q.workerFor("{export}"), 0)
-			q.after(0)
-			q.after(time.Second)
-			for _, id := range mails[:4] {
-				q.starts(id)
-				Exec(t, q.Pool, outcome, id.String(), q.NS)
-			}
-		})
+		for priority := range 2 {
+			t.Run(fmt.Sprint(name, " behind priority ", priority), func(t *testing.T) {
+				q := newLimitEnv(t)
+				mails := q.twoServices(120, priority)
+				q.pollFor(q.workerFor("{export}"), 0)
+				q.after(0)
+				q.after(time.Second)
+				for _, id := range mails[:4] {
+					q.starts(id)
+					Exec(t, q.Pool, outcome, id.String(), q.NS)
+				}
+			})
+		}
 	}
 }
 
@@ -277,7 +279,7 @@ func TestS5_OutcomesPassABusyWorker(t *testing.T) {
 func TestS8_IdleWorkerThatDoesNotListen(t *testing.T) {
 	t.Parallel()
 	q := newLimitEnv(t)
-	q.twoServices(5)
+	q.twoServices(5, 0)
 	exporter := q.workerFor("{export}")
 	poll := func(slots int) int {
 		return Value[int](t, q.Pool, "select count(id) from pgqueue.poll($1::uuid, $2::integer, namespace => $3::text)", exporter.String(), slots, q.NS)
@@ -301,7 +303,7 @@ func TestS14_RateBehindABusyWorker(t *testing.T) {
 	for _, exports := range []int{20, 300} {
 		q := newLimitEnv(t)
 		q.limit("'k', rate => 5, per => '200 ms'")
-		q.twoServices(exports)
+		q.twoServices(exports, 0)
 		q.pollFor(q.workerFor("{export}"), 0)
 		started := 0
 		for elapsed := time.Duration(0); elapsed < 5*time.Second; {

@@ -262,7 +262,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "key of a task that is deleted as it completes",
-		Edits: []Edit{{"_complete_and_delete", "'SUCCESSFUL', t.lock_key", "t.status, t.lock_key"}},
+		Edits: []Edit{{"_complete_and_delete", "'SUCCESSFUL', t.lease_id", "t.status, t.lease_id"}},
 		Tests: "TestM3_KeepNothing",
 	},
 	{

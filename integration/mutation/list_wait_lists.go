@@ -129,7 +129,7 @@ var waitLists = []Mutation{
 	{
 		Name:  "sweep that wakes too few for a large claim",
 		Edits: []Edit{{"_check_wait_lists", "then 10000 end", "then 1 end"}},
-		Tests: "TestS25_LargeClaim",
+		Tests: "TestS5_ProgressModelOfLarge",
 	},
 	{
 		Name:  "rate that outgrows its woken tasks",
@@ -230,5 +230,55 @@ var waitLists = []Mutation{
 		Name:  "freed slots that only the first tenant gets",
 		Edits: []Edit{{"_first_tasks_for", "least(cardinality(r.holders), e.starts)", "0"}},
 		Tests: "TestS25_SlotsThatBecome",
+	},
+	{
+		Name:  "outcomes that wake only a busy worker's tasks",
+		Edits: []Edit{{"_wake", "if v_behind then", "if false then"}},
+		Tests: "TestS5_OutcomesPass",
+	},
+	{
+		Name:  "outcomes that pass no other priority",
+		Edits: []Edit{{"_wake", "p_namespace, v_others, p_tasks", "p_namespace, null, p_tasks"}},
+		Tests: "TestS5_OutcomesPass",
+	},
+	{
+		Name:  "outcomes that starve a worker that polls",
+		Edits: []Edit{{"_wake_past_front", "o.poll_state = 'away'", "false"}},
+		Tests: "TestS8_IdleWorker",
+	},
+	{
+		Name:  "tasks that move to another key and wake none",
+		Edits: []Edit{{"_admit", "if v_left is not null", "if false"}},
+		Tests: "TestS5_ProgressModelOfTenants",
+	},
+	{
+		Name:  "openings that serve only the front",
+		Edits: []Edit{{"_check_wait_lists", "if v_woken is null and", "if v_check and"}},
+		Tests: "TestS14_RateBehind",
+	},
+	{
+		Name:  "jobs that wait for a clock that was set back",
+		Edits: []Edit{{"_lock_job", "if v_due <= v_now + p_max_pause", "if true"}},
+		Tests: "TestM1_JobsAfter",
+	},
+	{
+		Name:  "starts that count from the future",
+		Edits: []Edit{{"_read_rates", "<= v_latest + p.length", "is not null"}},
+		Tests: "TestS14_RateAfter",
+	},
+	{
+		Name:  "starts from the future that are kept",
+		Edits: []Edit{{"_record_starts", "then 'infinity'", "then p_now"}},
+		Tests: "TestS14_RateAfter",
+	},
+	{
+		Name:  "sequence check that waits for the old time",
+		Edits: []Edit{{"_sweep_sequences", "e.check_at > v_now and", "false and"}},
+		Tests: "TestZ6_TurnAfter",
+	},
+	{
+		Name:  "position from the future",
+		Edits: []Edit{{"_load_position", "elsif p.valid_at >", "elsif false and p.valid_at >"}},
+		Tests: "TestL1_PositionAfter",
 	},
 }

@@ -66,3 +66,18 @@ func TestInspect_Metrics(t *testing.T) {
 		}
 	}
 }
+
+// S6: metrics and list_scopes agree that a woken task is not blocked.
+func TestS6_MetricsOfAWokenTask(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t, RealClock)
+	first := e.Keyed(t, "k")
+	e.Keyed(t, "k")
+	e.Keyed(t, "k")
+	e.Complete(t, e.Pool, e.WantStarts(t, e.Pool, e.Lease(t, time.Hour), first)[0])
+	for _, blocked := range []string{"kept_back_tasks from pgqueue.metrics where namespace = $1::text", "waiting from pgqueue.list_scopes(null, $1::text)"} {
+		if got := Value[int](t, e.Pool, "select "+blocked, e.NS); got != 1 {
+			t.Errorf("%s is %d, want 1", blocked, got)
+		}
+	}
+}

@@ -40,7 +40,8 @@ begin
 		cross join lateral unnest(e.ended) u
 	loop
 		if v_task.sequence_status is not null then
-			sequenced := array_append(sequenced, row(v_task.task_id, null, null, null, v_task.sequence_status, null)::pgqueue._ended_task);
+			sequenced := array_append(sequenced,
+				row(v_task.task_id, null, null, null, v_task.sequence_status, null, null)::pgqueue._ended_task);
 		end if;
 		v_task.sequence_status := null;
 		v_task.grouped := v_task.grouped and not p_join_groups;

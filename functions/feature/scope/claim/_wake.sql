@@ -14,25 +14,26 @@ declare
 	v_usable integer[];
 	v_capped boolean;
 	v_others text[];
+	v_task pgqueue._ended_task;
+	v_last pgqueue._ended_task;
+	v_behind boolean;
 	v_passed text[];
 	v_notify text[];
 	v_queues text[];
 begin
+	foreach v_task in array p_tasks loop
+		continue when v_task.run_after is null or (v_task.run_after, v_task.task_id) < (v_last.run_after, v_last.task_id);
+		v_last := v_task;
+	end loop;
 	for v_key in
 		select a.key, a.slots, k.lines, k.rate_bound, k.usable_slots, {{ template "is below its limit" "k" }} as below_limit,
-			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled,
-			(select true from unnest(k.lines) l
-			cross join lateral (select t.claimable, t.requeued_at {{ template "from wait list" "a.key" }} limit 1) t
-			where t.claimable and date_part('epoch', t.requeued_at) < k.fence / 1e6::float8 limit 1) as front_left -- by the last claim
+			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
 		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
 		left join lateral (
 			{{ template "key state" "a.key" }}
 		) k on true
 	loop
 		continue when v_key.rate_bound and v_key.below_limit is not true;
-		if v_key.front_left then
-			v_passed := array_append(v_passed, v_key.key);
-		end if;
 		if v_key.stalled or (cardinality(v_key.lines) <= 1 and (v_key.lines[1]).proxy is null) is not true then
 			v_others := array_append(v_others, v_key.key); -- which task is next depends on more than one wait list
 		elsif cardinality(v_key.lines) = 1 then
@@ -41,8 +42,19 @@ begin
 			v_slots := array_append(v_slots, v_key.slots);
 			v_usable := array_append(v_usable, case when v_key.below_limit then v_key.usable_slots end);
 			v_capped := v_capped or v_key.below_limit;
+			v_behind := v_behind or v_key.below_limit is not true
+				and (v_last.run_after, v_last.task_id) > ((v_key.lines[1]).due, (v_key.lines[1]).id);
 		end if;
 	end loop;
+	-- If a task has passed the woken front of its list, its worker may skip the next ones too. The list's bound usually rules that out.
+	if v_behind then
+		select array_agg(l.key) into v_passed
+		from rows from (unnest(v_keys), unnest(v_lists)) l (key)
+		cross join lateral (
+			select t.claimable, t.run_after, t.id {{ template "scan wait list" "t.run_after <= v_last.run_after" }} limit 1
+		) t
+		where t.claimable and (t.run_after, t.id) < (v_last.run_after, v_last.task_id);
+	end if;
 	if v_passed is not null then
 		select w.keys, w.woken into v_passed, v_notify from pgqueue._wake_past_front(p_namespace, v_passed, p_tasks, p_now) w;
 	end if;
@@ -84,7 +96,11 @@ begin
 				select q from unnest(v_queues) n cross join lateral pgqueue._queues_to_notify(p_namespace, n, p_now, p_now) q);
 		end if;
 	end if;
-	return v_notify || v_queues
-		|| pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, p_now);
+	if v_others is not null then -- if none is woken, there are enough at the front already
+		v_notify := v_notify || coalesce(
+			pgqueue._wake_fitting(p_namespace, v_others, {{ template "lookahead" "cardinality(p_keys)" }}, p_now),
+			(pgqueue._wake_past_front(p_namespace, v_others, p_tasks, p_now)).woken);
+	end if;
+	return v_notify || v_queues;
 end
 $$;

@@ -2,8 +2,8 @@
 {{- define "kind of lease" }}o.queues, coalesce(o.claim_filter, o.task_names) as names, o.suspects is not null as suspects{{ end -}}
 {{- /* A worker that does not listen comes for a woken task within this time, unless it is full. It polls every 2 seconds by default. */ -}}
 {{- $pollTime := "interval '3 seconds'" -}}
--- Part of _wake. Passes the slots that p_tasks had of p_keys to the next tasks that their own workers can run, if a wait list begins with a
--- woken task that those skip and whose workers are full. Otherwise the slots would stay unused until the sweep.
+-- Passes the slots that p_tasks had of p_keys to the next tasks that their own workers can run, if a wait list begins with a woken task
+-- that those skip and whose workers are full. Otherwise the slots would stay unused until the sweep.
 --
 -- The first task's workers count as full if they have started another of its type since it was woken, or if they have had time to claim it.
 -- A worker that does not listen needs longer for that, and would starve if the slots were always taken again before its next poll.

@@ -49,7 +49,7 @@ begin
 	end if;
 	with wait_group as (
 		select l.*, w.weight, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
-			-- Outcomes wake only the front of a list, so other groups also get the slots that are likely to become free.
+			-- Outcomes mostly wake the front of a list, so other groups also get the slots that are likely to become free.
 			least(p_limit, r.free + case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
 				then least(cardinality(r.holders), e.starts) else 0 end) as free,
 			-- If some groups were left out, each gets one turn.

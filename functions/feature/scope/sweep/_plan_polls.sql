@@ -1,11 +1,9 @@
-{{- /* Openings wake the front of a list, so only workers that can take one of this many first tasks get a timer. */ -}}
-{{- $window := 100 -}}
 {{- /* The seconds that a step of the sweep is given: usually enough, but little of a short period. */ -}}
 {{- $lag := "least(greatest(v_period / 100, 0.003), 0.01)" -}}
 {{- /* The part of the period that each further peer adds to the spread. */ -}}
 {{- $spread := "0.04" -}}
 -- For the workers that do not listen, which would otherwise notice a key's opening only at their next periodic poll. p_openings maps keys
--- to their _next_opening. Returns an object for _poll_for_opening, or null. Each set of peers that could take one of the first tasks of
+-- to their _next_opening. Returns an object for _poll_for_opening, or null. Each set of peers that runs the type of a task in
 -- such a key's wait list has a member, named after its _peer_key:
 --
 -- at: the earliest of those openings.
@@ -16,14 +14,14 @@ create or replace function pgqueue._plan_polls(p_namespace text, p_openings json
 returns jsonb
 language plpgsql
 stable
+{{ template "indexed profile" }}
 as $$
 declare
 	v_peers record;
 	v_keys text[];
 	v_periods interval[];
 	v_lists pgqueue._wait_list[];
-	v_queues text[];
-	v_task_names text[];
+	v_groups record;
 	v_at timestamptz;
 	v_period float8;
 	v_plan jsonb;
@@ -40,20 +38,14 @@ begin
 				pgqueue._no_slot_requests(array(select jsonb_object_keys(p_openings))), p_now, true)) r
 			cross join lateral unnest(r.wait_lists) l;
 		end if;
-		v_queues := v_peers.queues;
-		v_task_names := v_peers.names;
-		select min((p_openings ->> l.key)::timestamptz), date_part('epoch', min(l.per)) into v_at, v_period
-		from rows from (unnest(v_keys), unnest(v_periods), unnest(v_lists)) l (key, per)
-		cross join lateral (
-			select from (
-				select t.name, t.policy {{ template "from wait list" "l.key" }} limit {{ $window }}
-			) t
-			where (t.name = any (v_task_names)) is not false and pgqueue._is_capable(v_task_names, t.policy)
-			limit 1
-		) n
-		where v_queues && array[l.queue::text, '*'];
+		exit when v_keys is null;
+		v_groups := pgqueue._wait_groups(p_namespace, v_keys, v_lists, array_fill(1, array[cardinality(v_keys)]), v_peers.names);
+		select min((p_openings ->> l.key)::timestamptz), date_part('epoch', min(k.per)) into v_at, v_period
+		from rows from (unnest(v_groups.keys), unnest(v_groups.lists)) l (key)
+		join unnest(v_keys, v_periods) k (key, per) on k.key = l.key
+		where v_peers.queues && array[l.queue::text, '*'];
 		continue when v_at is null;
-		v_plan := coalesce(v_plan, '{}') || jsonb_build_object(pgqueue._peer_key(v_queues, v_task_names, v_peers.batch_names),
+		v_plan := coalesce(v_plan, '{}') || jsonb_build_object(pgqueue._peer_key(v_peers.queues, v_peers.names, v_peers.batch_names),
 			jsonb_build_object('at', v_at, 'lag', {{ $lag }},
 				'spread', least((v_peers.size - 1) * {{ $spread }} * v_period, 86400)));
 	end loop;
