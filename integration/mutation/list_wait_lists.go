@@ -203,7 +203,7 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "task hidden by those of a full key",
-		Edits: []Edit{{"_first_tasks_for", "where o.other_key is not null", "where false"}},
+		Edits: []Edit{{"_first_tasks_for", "where o.other_key is not null", "where false"}, {"_wake_past_front", "when p_moved and", "when false and"}},
 		Tests: "TestS25_TaskBehindAnotherKey",
 	},
 	{

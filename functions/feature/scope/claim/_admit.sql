@@ -89,7 +89,7 @@ begin
 		into v_left, v_moved
 		from unnest(v_result.blocked) b where b.wait_key <> all (v_result.keys);
 		if v_left is not null then
-			v_woken := (pgqueue._wake_past_front(c.namespace, v_left, v_moved || v_moved, c.now)).woken
+			v_woken := (pgqueue._wake_past_front(c.namespace, v_left, v_moved || v_moved, c.now, true)).woken
 				|| pgqueue._wake_fitting(c.namespace, case when v_bulk then v_left end, {{ template "lookahead" "c.max_tasks" }}, c.now);
 		end if;
 	end if;

@@ -9,9 +9,11 @@
 -- A worker that does not listen needs longer for that, and would starve if the slots were always taken again before its next poll.
 -- Their own outcomes must keep a task woken ahead for that to show. _wake does so in a single list, and this function if there are several.
 --
+-- p_moved: p_tasks have not run, but moved to other keys' lists. The search then goes past the tasks that a proxy stands for.
 -- keys: those whose slots it has passed on. woken: the queues to notify.
 create or replace function pgqueue._wake_past_front(
-	p_namespace text, p_keys text[], p_tasks pgqueue._ended_task[], p_now timestamptz, out keys text[], out woken text[])
+	p_namespace text, p_keys text[], p_tasks pgqueue._ended_task[], p_now timestamptz, p_moved boolean default false,
+	out keys text[], out woken text[])
 returns record
 language plpgsql
 volatile
@@ -24,7 +26,10 @@ declare
 begin
 	for v_offer in
 		select distinct e.key, e.lease_id, e.slots, f.names, f.suspects,
-			array(select o from unnest(k.lines) o where o.queue = l.queue) as lists
+			array(
+				select row(o.queue, o.priority, o.due, o.id, case when p_moved and o.proxy is not null then o.other_key end,
+					null, null, null)::pgqueue._wait_list
+				from unnest(k.lines) o where o.queue = l.queue) as lists
 		from (
 			select u.key, o.lease_id, count(*) as slots from unnest(p_tasks) o cross join lateral unnest(o.resource_keys) u (key)
 			where u.key = any (p_keys) group by 1, 2
@@ -66,9 +71,11 @@ begin
 					from pgqueue.task_live t
 					where {{ template "in wait groups" }} and t.name = l.name and t.lane between l.lane and l.lane
 						and case when not t.claimable then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end
-					order by t.lane, t.run_after, t.id limit v_offer.slots + {{ template "max skipped" }}
+					order by t.lane, t.run_after, t.id
+					limit v_offer.slots + case when p_moved then {{ template "max scanned" }} else {{ template "max skipped" }} end
 				) t
 				where {{ template "takes" }} and not pgqueue._past_expiry(t.expires_at, p_now)
+					and (l.other_key = any (t.resource_keys)) is not true
 				limit v_offer.slots
 			) t
 			order by t.priority desc, t.run_after, t.id limit v_offer.slots);

@@ -50,7 +50,9 @@ begin
 	with wait_group as (
 		select l.*, w.weight, r.budget, {{ template "is below its limit" "r" }} is true as below_limit,
 			-- Outcomes mostly wake the front of a list, so other groups also get the slots that are likely to become free.
-			least(p_limit, r.free + case when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
+			-- With several lists or a proxy, they look only a few tasks ahead, and do not replace those that start.
+			least(p_limit, r.free + case when cardinality(r.wait_lists) > 1 or (r.wait_lists[1]).proxy is not null then e.starts
+				when l.key = any (p_skipping) or min(l.lane) over one_key <> max(l.lane) over one_key
 				then least(cardinality(r.holders), e.starts) else 0 end) as free,
 			-- If some groups were left out, each gets one turn.
 			case when count(*) over (partition by l.key, l.queue, l.priority, l.other_key, l.name) >= {{ template "max groups" }} + e.starts
