@@ -35,7 +35,7 @@ func TestM1_JobsAfterTheClockIsSetBack(t *testing.T) {
 	}
 	q.starts(ids...)
 	if ran := Value[string](t, q.Pool, `select string_agg(name, ' ' order by name) from pgqueue.chore
-		where namespace = $1::text and due_at <= pgqueue._now() + interval '1 hour'`, q.NS); ran != "archive audit prune wake" {
+		where namespace = $1::text and due_at < $2::timestamptz`, q.NS, Noon); ran != "archive audit prune wake" {
 		t.Errorf("the jobs that ran are %q", ran)
 	}
 }
