@@ -58,6 +58,7 @@ class Heartbeats(Relayed):
         self.assertEqual((self.relay.count("hand_back"), self.value(RUNS, self.namespace)), (0, 1))
 
     def test_a_hung_listener_is_replaced_while_draining(self):
+        self.enterContext(patch.object(Lag, "known", return_value=0))  # on a slow server, it would be kept
         self.start()
         hung = self.relay.listener()
         self.relay.on_request = lambda session, _: session is hung and self.relay.closed.wait()
