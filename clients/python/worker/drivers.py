@@ -75,10 +75,11 @@ class Psycopg3(Driver):
         return self._module.connect("", prepare_threshold=None, **params)  # not every pooler has prepared statements
 
     def query(self, raw: Any, sql: str, params: list[object]) -> list[Any]:
-        with self._module.ClientCursor(raw, row_factory=self._module.rows.namedtuple_row) as cursor:
+        with self._module.ClientCursor(raw, row_factory=self._module.rows.tuple_row) as cursor:
             cursor.execute(sql, params or None)
             while cursor.nextset():
                 pass
+            cursor.row_factory = self._module.rows.namedtuple_row  # it has a cost for each result
             return list(cursor.fetchall()) if cursor.pgresult.nfields else []
 
     def notifications(self, raw: Any) -> Notifications:
