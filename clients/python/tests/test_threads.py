@@ -3,13 +3,14 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
+from contextvars import Context
 from functools import partial
 from itertools import product
 from unittest.mock import patch
 
-from asgiref.sync import sync_to_async
-from django.db import DataError, connections, transaction
+from asgiref.sync import SyncToAsync, sync_to_async
+from django.db import DataError, OperationalError, connections, transaction
 
 import leftovers
 import worker as pgqueue
@@ -84,18 +85,18 @@ class Threads(Queue):
                     self.assertEqual([left for left, _ in runs], [""] * 3)
 
     def test_tasks_reuse_the_sessions_of_shared_threads(self):
-        def closing(alias):
+        def and_close(alias):
             try:
                 return fetch(alias=alias)
             finally:
                 connections[alias].close()
 
         async def fan_out(_):
-            calls = [partial(fetch), partial(closing, "pooled")] * 20
+            calls = [partial(fetch), partial(and_close, "pooled")] * 20
             return list(set(await asyncio.gather(*map(asyncio.to_thread, calls))))
 
         def orm(_):
-            return [asyncio.run(sync_to_async(closing)("pooled")) for _ in range(3)]
+            return [asyncio.run(sync_to_async(and_close)("pooled")) for _ in range(3)]
 
         self.settings["concurrency"] = 1
         with self.working(orm):
@@ -134,6 +135,53 @@ class Threads(Queue):
 
         with self.working(handler):
             self.assertEqual(self.run_task("handler"), [1, [1, 2, 3, None]])
+
+    def test_a_cursor_keeps_its_connection_before_its_first_query(self):
+        async def handler(_):
+            cursor = await asyncio.to_thread(lambda: connections["pooled"].cursor())
+            await asyncio.to_thread(cursor.execute, "select 1")
+            return await asyncio.to_thread(cursor.fetchall)
+
+        with self.working(handler):
+            self.assertEqual(self.run_task("handler"), [[1]])
+
+    def test_a_call_can_change_the_settings_of_a_database(self):
+        def query(name):
+            connections.settings["tenant"] = default | {"OPTIONS": default["OPTIONS"] | {"application_name": name}}
+            try:
+                return fetch("show application_name", "tenant")
+            finally:
+                connections["tenant"].close()
+                del connections["tenant"]
+
+        async def handler(task):
+            return await asyncio.to_thread(query, task.payload)
+
+        default = connections.settings["default"]
+        with patch.dict(connections.settings), self.working(handler):
+            self.assertEqual([self.run_task("handler", name) for name in "ab"], ["a", "b"])
+
+    def test_a_loop_in_another_thread_keeps_its_session_until_the_task_ends(self):
+        async def use():
+            before = await sync_to_async(fetch)(show)
+            await sync_to_async(fetch)("select set_config('app.left', 'behind', false)")
+            return before, await sync_to_async(fetch)(show)
+
+        def handler(_):
+            return executor.submit(loop.run_until_complete, use()).result()
+
+        show = "select coalesce(current_setting('app.left', true), '')"
+        with closing(asyncio.new_event_loop()) as loop, ThreadPoolExecutor(1) as executor, self.working(handler):
+            self.assertEqual([self.run_task("handler") for _ in range(2)], [["", "behind"]] * 2)
+
+    def test_a_lost_session_fails_one_call(self):
+        async def handler(_):
+            with suppress(OperationalError):
+                await asyncio.to_thread(fetch, "select pg_terminate_backend(pg_backend_pid())")
+            return await asyncio.to_thread(fetch, "select 1")
+
+        with self.working(handler):
+            self.assertEqual(self.run_task("handler"), 1)
 
     def test_a_call_takes_over_another_tasks_session_unless_that_is_in_use(self):
         async def first(task):
@@ -228,6 +276,26 @@ class Threads(Queue):
             for _ in range(2):
                 self.enqueue("handler", max_attempts=1)
             self.assertEqual([self.outcome() for _ in range(2)], [("SUCCESSFUL", None)] * 2)
+
+    def test_a_call_that_is_still_queued_in_asgirefs_thread_stays_in_its_tasks_transaction(self):
+        async def main():
+            block, queued, free = transaction.atomic(), threading.Event(), threading.Event()
+            enter = asyncio.create_task(sync_to_async(lambda: queued.wait(PATIENCE) and block.__enter__())())
+            await asyncio.sleep(0)
+            Context().run(SyncToAsync.single_thread_executor.submit, free.wait, PATIENCE)  # as another task would
+            early = asyncio.create_task(sync_to_async(fetch)())
+            await asyncio.sleep(0)
+            queued.set()
+            await enter
+            pids = {await sync_to_async(lambda: free.set() or fetch())(), await early}
+            await sync_to_async(block.__exit__)(None, None, None)
+            return len(pids)
+
+        def handler(_):
+            return asyncio.run(main())
+
+        with self.working(handler):
+            self.assertEqual(self.run_task("handler"), 1)
 
     def test_thread_sensitive_calls_of_all_tasks_share_one_thread(self):
         def handler(_):

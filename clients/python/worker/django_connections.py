@@ -22,7 +22,8 @@ def thread_connections() -> ByAlias:
     if not uses_django():
         return {}
     connections = sys.modules["django.db"].connections
-    return {alias: found for alias in connections if (found := getattr(connections._connections, alias, None))}
+    aliases = list(connections)  # another thread may add one
+    return {alias: found for alias in aliases if (found := getattr(connections._connections, alias, None))}
 
 
 def replace_connections(new: ByAlias) -> ByAlias:

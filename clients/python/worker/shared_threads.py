@@ -7,21 +7,22 @@ threads have them at once. This module does not import Django.
 
 import asyncio
 import os
-import sys
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, TypeVar
-from weakref import WeakKeyDictionary, WeakSet, ref
+from weakref import WeakKeyDictionary, ref
 
 from .database import Database
 from .django_connections import ByAlias, close_connection, connected, replace_connections
 from .kept_sessions import KeptSessions
-from .patches.django_reuse import before_close, connect_through, connects_as_django, unpooled
+from .patches.django_guards import preparing_connections
+from .patches.django_reuse import before_close, connect_through, connects_as_django, track_cursors, unpooled
 
 T = TypeVar("T")
 # The limits for each kind of call. Beyond the first, a call takes the place of another task's additional connections,
@@ -32,11 +33,19 @@ MAX_HELD = max(16, EXECUTOR_SIZE)
 
 @dataclass(eq=False)
 class Owner:
-    """A task, or an event loop whose task is unknown. The latter counts as ended."""
+    """A task, or an event loop whose task is unknown. That stands for the tasks that were running at one of its calls."""
 
     threads: "SharedThreads"
-    ended: bool = False
+    tasks: list[object]
+    loop: ref[asyncio.AbstractEventLoop] | None = None
     orm_thread: Executor | None = None
+    turn: "threading.Lock" = field(default_factory=threading.Lock)  # a call may still be queued in asgiref's thread
+
+    @property
+    def ended(self) -> bool:
+        if self.loop and ((loop := self.loop()) is None or loop.is_closed()):
+            return True
+        return self.threads.tasks.isdisjoint(self.tasks)
 
 
 @dataclass(eq=False)
@@ -51,6 +60,9 @@ class Held:
     def any(self, test: Callable[[Any], bool]) -> bool:
         return any(map(test, self.connections.values()))
 
+    def is_abandoned(self) -> bool:
+        return (owner := self.owner()) is None or (owner.ended and not self.any(is_in_use))
+
 
 _current: ContextVar[Owner | None] = ContextVar("pgqueue.owner", default=None)
 _workers: list["SharedThreads"] = []
@@ -61,7 +73,7 @@ class SharedThreads:
         self._db, self._lock = db, threading.Lock()
         self._held: list[Held] = []  # the most recently used is last
         self.loops: WeakKeyDictionary[asyncio.AbstractEventLoop, Owner] = WeakKeyDictionary()
-        self._resettable: dict[str, bool | None] = {}  # by alias
+        self.tasks: set[object] = set()  # a token for each that is running
         self.pid: int | None = None  # while the worker runs
 
     @contextmanager
@@ -78,13 +90,14 @@ class SharedThreads:
 
     @contextmanager
     def task_scope(self) -> Iterator[None]:
-        token = _current.set(owner := Owner(self))
+        self.tasks.add(task := object())
+        token = _current.set(owner := Owner(self, [task]))
         try:
             yield
         finally:
             _current.reset(token)
-            owner.ended = True
-            self._release(lambda held: held.owner() in (owner, None))
+            self.tasks.remove(task)
+            self._release(lambda held: held.owner() is owner or held.is_abandoned())
 
     def submit(self, owner: Owner, executor: Executor, sensitive: bool, function: Callable[[], T]) -> Future[T]:
         """A task leaves asgiref's one thread once a transaction spans its calls.
@@ -107,15 +120,14 @@ class SharedThreads:
         return found
 
     def _call(self, owner: Owner, sensitive: bool, function: Callable[[], T]) -> T:
-        late, held = owner.ended, self._take(owner, sensitive)
-        threads_own = replace_connections(held.connections)
-        try:
-            if not held.connections:
-                self._prepare(sensitive)
-            return function()
-        finally:
-            held.connections = replace_connections(threads_own)
-            self._put(held, owner, late)
+        with owner.turn if sensitive else nullcontext(), preparing_connections(partial(self._prepare, sensitive)):
+            late, held = owner.loop is not None or owner.ended, self._take(owner, sensitive)
+            threads_own = replace_connections(held.connections)
+            try:
+                return function()
+            finally:
+                held.connections = replace_connections(threads_own)
+                self._put(held, owner, late)
 
     def _idle(self, owner: Owner, sensitive: bool) -> list[Held]:
         return [held for held in self._held if held.owner() is owner and held.sensitive == sensitive and not held.busy]
@@ -134,12 +146,12 @@ class SharedThreads:
         return new
 
     def _put(self, held: Held, owner: Owner, late: bool) -> None:
-        """A late call has started after its task's end. What it still uses is released once its owner is garbage."""
+        """A late call may belong to no running task. What it still uses is released once its owner is garbage."""
         for connection in held.connections.values():
             if not connection.allow_thread_sharing:
                 connection.inc_thread_sharing()
-            if connection.connection and getattr(connection, "pool", None) and not is_in_use(connection):
-                close_connection(connection)  # other threads may be waiting for it
+            if connection.connection and is_unwanted(connection) and not is_in_use(connection):
+                close_connection(connection)
         with self._lock:
             self._held.remove(held)
             if self.pid and (not owner.ended or (late and held.any(is_in_use))):
@@ -157,39 +169,22 @@ class SharedThreads:
         return None
 
     def _release(self, matches: Callable[[Held], bool]) -> None:
-        while self._held and (held := self._pop(matches)):
+        while held := self._pop(matches):
             self._sessions.release(held.connections.values())
 
-    def _prepare(self, sensitive: bool) -> None:
+    def _prepare(self, sensitive: bool, connection: Any) -> Any:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
         Thread-sensitive calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
         """
-        connections = sys.modules["django.db"].connections
-        for alias in connections:
-            if alias not in self._resettable:
-                self._resettable[alias] = is_resettable(connections, alias)
-            if (resettable := self._resettable[alias]) is None:
-                continue
-            connection = connections[alias]
-            if avoids_pool := sensitive and getattr(connection, "pool", None):
-                autocommit = connection.settings_dict["AUTOCOMMIT"]
-                connection = connections[alias] = unpooled(connection, AUTOCOMMIT=autocommit)
-            connection.pgqueue_tracker = CursorTracker()
-            connection.execute_wrappers.append(connection.pgqueue_tracker)
-            if resettable and not getattr(connection, "pool", None):
-                connect_through(connection, self._sessions.take)
-                if avoids_pool:
-                    before_close(connection, self._sessions.keep)
-
-
-def is_resettable(connections: Any, alias: str) -> bool | None:
-    """Returns None for a database whose driver is missing, which a task that does not use it must not notice."""
-    try:
-        getattr(connection := connections[alias], "pool", None)  # it needs psycopg_pool
-        return connection.vendor == "postgresql" and connects_as_django(connection)
-    except sys.modules["django.core.exceptions"].ImproperlyConfigured:
-        return None
+        if avoids_pool := sensitive and getattr(connection, "pool", None):
+            connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
+        track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
+        if connection.vendor == "postgresql" and not getattr(connection, "pool", None) and connects_as_django(connection):
+            connect_through(connection, self._sessions.take)
+            if avoids_pool:
+                before_close(connection, self._sessions.keep)
+        return connection
 
 
 def replaceable(peers: list[Held]) -> Held | None:
@@ -204,21 +199,21 @@ def current_owner() -> Owner | None:
     owner, loop = _current.get(), asyncio._get_running_loop()
     if owner is None and loop and threading.current_thread() is not threading.main_thread():
         for threads in _workers[:1]:
-            owner = threads.loops.setdefault(loop, Owner(threads, ended=True))
+            owner = threads.loops.setdefault(loop, Owner(threads, [], ref(loop)))
+            if owner.ended:
+                owner.tasks = list(threads.tasks)
     return owner if owner and owner.threads.pid == os.getpid() else None  # after a fork, the sessions are the parent's
 
 
-class CursorTracker(WeakSet[Any]):
-    """An execute wrapper that remembers the cursors. A task can pass one, or an iterator(), from call to call."""
-
-    def __call__(self, execute: Callable[..., object], sql: str, params: object, many: bool, context: Any) -> object:
-        self.add(context["cursor"])
-        return execute(sql, params, many, context)
+def is_unwanted(connection: Any) -> bool:
+    """Other threads may be waiting for a session of the pool, and a lost one would fail the next call too."""
+    lost = connection.vendor == "postgresql" and connection.connection.closed
+    return bool(lost or getattr(connection, "pool", None))
 
 
 def is_in_use(connection: Any) -> bool:
     """Whether a later call of the task may depend on this very session."""
-    cursors = getattr(connection, "pgqueue_tracker", ()) if connection.connection else ()
+    cursors = getattr(connection, "pgqueue_cursors", ()) if connection.connection else ()
     return is_in_transaction(connection) or any(not getattr(cursor, "closed", False) for cursor in cursors)
 
 

@@ -25,6 +25,7 @@ from .django_reuse import unpooled
 _workers: list[Database] = []
 _lock = threading.Lock()
 _spares: dict[str, Any] = {}  # by alias, the connections for code that the garbage collector runs
+_preparers: dict[int, Callable[[Any], Any]] = {}  # by thread
 # The ORM's queries, and commands that store nothing. Another SELECT may call a function that writes.
 READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
 
@@ -67,6 +68,17 @@ def install(connections: Any) -> None:
     close_spares()
 
 
+@contextmanager
+def preparing_connections(prepare: Callable[[Any], Any]) -> Iterator[None]:
+    """What prepare returns replaces each connection that this thread creates. Until then, its settings can change."""
+    install(sys.modules["django.db"].connections)
+    _preparers[threading.get_ident()] = prepare
+    try:
+        yield
+    finally:
+        del _preparers[threading.get_ident()]
+
+
 def close_spares() -> None:
     for alias in list(_spares):
         if not is_collecting() and (spare := _spares.pop(alias, None)):
@@ -80,6 +92,8 @@ def guard_lookup(handler: Any) -> None:
     look_up = handler.__getitem__
 
     def __getitem__(self: Any, alias: str) -> Any:
+        if _preparers and (prepare := _preparers.get(threading.get_ident())) and not hasattr(self._connections, alias):
+            self[alias] = prepare(look_up(self, alias))
         connection = look_up(self, alias)
         if not _workers or connection.vendor != "postgresql":
             return connection

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from functools import partial
 from time import monotonic
 from typing import Any
+from weakref import WeakSet
 
 from ..connection import RESET
 from ..database import Database
@@ -200,6 +201,17 @@ def before_close(connection: Any, function: Callable[[Any], None]) -> None:
         original()
 
     original, connection.close = connection.close, close
+
+
+def track_cursors(connection: Any) -> None:
+    def tracked(make: Callable[[Any], Any], raw: Any) -> Any:
+        cursors.add(cursor := make(raw))
+        return cursor
+
+    cursors: WeakSet[Any] = WeakSet()
+    connection.pgqueue_cursors = cursors
+    connection.make_cursor = partial(tracked, connection.make_cursor)
+    connection.make_debug_cursor = partial(tracked, connection.make_debug_cursor)
 
 
 def check_without_backoff(pool: Any, session: Any) -> None:

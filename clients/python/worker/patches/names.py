@@ -30,6 +30,7 @@ PATCHED = {  # by the library whose use makes them matter
         Patched("django.db.utils", "ConnectionHandler", ("__getitem__",), BLOCKS),
         Patched("django.db.utils", "ConnectionHandler", ("__setitem__", "__delitem__"), THREADS, ("_connections",)),
         Patched("django.db.backends.base.base", "BaseDatabaseWrapper", ("get_new_connection", "_close"), LEFTOVERS),
+        Patched("django.db.backends.base.base", "BaseDatabaseWrapper", ("make_cursor", "make_debug_cursor"), THREADS),
         Patched(
             "django.db.backends.base.base",
             "BaseDatabaseWrapper",
