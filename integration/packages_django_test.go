@@ -76,9 +76,9 @@ func runDjangoTests(t *testing.T, python, flags string) {
 	)
 	for name, script := range map[string]string{
 		"psycopg":                     test + flags,
-		"psycopg2 without migrations": "DRIVER=psycopg2 CONN_MAX_AGE=600 NO_MIGRATIONS=1 " + sample,
+		"psycopg2 without migrations": "DRIVER=psycopg2 CONN_MAX_AGE=600 NO_MIGRATIONS=1 " + sample + flags,
 		"pool, kept and parallel": `export DATABASE_OPTIONS='{"pool": true, "server_side_binding": true}'; ` +
-			test + "--keepdb -k EmptyQueue; " + sample + "--keepdb --parallel 2",
+			test + "--keepdb -k EmptyQueue; " + sample + "--keepdb --parallel 2 " + flags,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

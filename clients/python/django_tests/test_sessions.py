@@ -7,7 +7,7 @@ from unittest.mock import patch
 from django.db import connection, connections
 from django.db.backends.postgresql.base import DatabaseWrapper
 from django.db.backends.signals import connection_created
-from django.test import TransactionTestCase
+from django.test import TransactionTestCase, tag
 from django.utils.asyncio import async_unsafe
 from pgqueue.cleanup import isolate_task
 from shop.tasks import query, query_async
@@ -63,6 +63,7 @@ class Sessions(TransactionTestCase):
                 results = [task.enqueue(show) for task in (query, query_async, query_in_thread) * 2]
                 self.assertEqual(self.work(*results), ["on"] * 6)
 
+    @tag("slow")
     def test_another_engine_of_django_reuses_its_sessions(self) -> None:
         source = "def get_new_connection(self, params): return original(self, params)"
         postgis = {"__name__": "django.contrib.gis.db.backends.postgis.base"}  # importing it needs GDAL
@@ -79,6 +80,7 @@ class Sessions(TransactionTestCase):
         )
         self.assertNotEqual(before, after)
 
+    @tag("slow")
     def test_health_checks_drop_dead_sessions_in_time(self) -> None:
         """A pool's own pauses between ten dead sessions would add up to more than its timeout."""
         other = connections["other"]

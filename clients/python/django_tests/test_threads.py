@@ -4,7 +4,7 @@ import sys
 from unittest.mock import patch
 
 from django.db import connection, connections, transaction
-from django.test import TransactionTestCase
+from django.test import TransactionTestCase, tag
 from shop import leftovers, threads
 from shop.models import Order
 from support import drain, in_another_session, options, sql
@@ -31,6 +31,7 @@ class SessionsOfThreads(TransactionTestCase):
         drain("--concurrency=4")
         self.assertEqual(sql("select count(*) from pgqueue.task where status = 'SUCCESSFUL'"), 8)
 
+    @tag("slow")
     def test_a_block_that_has_only_read_can_catch_a_lock_error(self) -> None:
         Order.objects.create()
         result = threads.skip_if_locked.enqueue()
@@ -52,6 +53,7 @@ class SessionsOfThreads(TransactionTestCase):
         aborts = connection.Database.__name__ == "psycopg"  # psycopg2 knows that the cursor's transaction has ended
         self.assertEqual(("rolled back after an earlier error" in error, rows), (aborts, 0 if aborts else 1))
 
+    @tag("slow")
     def test_the_projects_executor_is_safe_if_it_closes_its_connections(self) -> None:
         for kind in "iterator_from_atomic", "suspended_atomic":
             self.assertEqual(self.after(kind, close=True), ("", 1))
