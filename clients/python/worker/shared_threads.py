@@ -33,7 +33,7 @@ MAX_HELD = max(16, EXECUTOR_SIZE)
 
 @dataclass(eq=False)
 class Owner:
-    """A task, or an event loop whose task is unknown. That stands for the tasks that were running at one of its calls."""
+    """A task, or an event loop whose task is unknown. A loop stands for all tasks that were running at one call."""
 
     threads: "SharedThreads"
     tasks: list[object]
@@ -177,12 +177,13 @@ class SharedThreads:
 
         Thread-sensitive calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
         """
-        if avoids_pool := sensitive and getattr(connection, "pool", None):
+        pooled = bool(getattr(connection, "pool", None))
+        if pooled and sensitive:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
-        if connection.vendor == "postgresql" and not getattr(connection, "pool", None) and connects_as_django(connection):
+        if connection.vendor == "postgresql" and (sensitive or not pooled) and connects_as_django(connection):
             connect_through(connection, self._sessions.take)
-            if avoids_pool:
+            if pooled:
                 before_close(connection, self._sessions.keep)
         return connection
 
