@@ -238,6 +238,22 @@ class Threads(Queue):
             self.assertTrue(done.wait(PATIENCE))
             self.assertEqual(self.value("select count(*) from pg_locks where objid = %s", key), 0)
 
+    def test_a_call_that_starts_as_its_handler_ends_does_not_block_the_loop(self):
+        def wait_for(loop):
+            results.append(asyncio.run_coroutine_threadsafe(asyncio.sleep(0.05, "done"), loop).result(PATIENCE))
+
+        async def handler(_):
+            loop, queued = asyncio.get_running_loop(), threading.Event()
+            background.append(asyncio.create_task(sync_to_async(queued.wait)(PATIENCE)))
+            await asyncio.sleep(0)
+            background.append(asyncio.create_task(sync_to_async(wait_for)(loop)))  # behind the worker's own last call
+            loop.call_soon(queued.set)
+
+        background, results = [], []
+        with self.working(handler):
+            self.run_task("handler")
+            self.assertEqual(results, ["done"])
+
     def test_closing_a_connection_frees_nothing_that_a_thread_is_using(self):
         def wait(cursor):
             with suppress(Exception):

@@ -89,7 +89,7 @@ async def own_connections(
 
     executors.wrap_default_executor(asyncio.get_running_loop())
     asgiref = import_module("asgiref.sync")
-    context = asgiref.ThreadSensitiveContext()
+    context, executor = asgiref.ThreadSensitiveContext(), None
     try:
         async with context:
             try:
@@ -99,6 +99,13 @@ async def own_connections(
             except BaseException:
                 await asgiref.sync_to_async(close)()
                 raise
-            await asgiref.sync_to_async(check_and_close)()
+            else:
+                await asgiref.sync_to_async(check_and_close)()
+            finally:
+                executor = executors.take_executor(context)
     finally:
         executors.serve_late_calls(context)
+        if executor:  # another coroutine may have queued a call meanwhile
+            closed = executor.submit(close)
+            executor.shutdown(wait=False)
+            await asyncio.shield(asyncio.wrap_future(closed))

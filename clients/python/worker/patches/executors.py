@@ -48,6 +48,12 @@ def wrap_orm_executor() -> None:
         calls.single_thread_executor = TaskExecutor(executor, sensitive=True)
 
 
+def take_executor(context: object) -> Executor | None:
+    """asgiref would block the event loop until its calls end, although they may be waiting for another handler."""
+    executor: Executor | None = import_module("asgiref.sync").SyncToAsync.context_to_thread_executor.pop(context, None)
+    return executor
+
+
 def serve_late_calls(context: object) -> None:
     """A coroutine can outlive its handler's ThreadSensitiveContext, and would then get a thread that nothing cleans."""
     executors = import_module("asgiref.sync").SyncToAsync.context_to_thread_executor
