@@ -29,6 +29,8 @@ const (
 	// batchLinger is the longest that the next batch waits for the callers of the previous batch to enqueue again. Callers in a loop do so
 	// as soon as they have their results, and waiting for them keeps batches large.
 	batchLinger = 100 * time.Microsecond
+	// maxLingerYields ends that wait if the clock does not advance, as in a test with package synctest. It takes far longer than batchLinger.
+	maxLingerYields = 10_000
 	// maxCoalesced and maxCoalescedBytes limit a batch's number of enqueues and its bytes of payload and metadata. That bounds the latency
 	// of an enqueue, because every caller waits for the whole batch.
 	maxCoalesced      = 500
@@ -128,7 +130,7 @@ func (q *coalescer) startBatch() {
 // sendBatch sends one batch from the queue and wakes its callers. When the database replies, or after batchOverlapAfter if that is sooner,
 // it starts a goroutine for the next batch.
 func (q *coalescer) sendBatch() {
-	for q.shouldLinger(time.Now()) {
+	for yields := 0; yields < maxLingerYields && q.shouldLinger(time.Now()); yields++ {
 		runtime.Gosched()
 	}
 	b := q.take(time.Now())

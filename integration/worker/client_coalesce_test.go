@@ -326,3 +326,35 @@ func TestCoalescedWindowKeys(t *testing.T) {
 	}
 	CheckInvariants(t, pool)
 }
+
+// While a batch waits for a connection, later enqueues gather for one more, instead of each queueing for the pool and a commit of its own.
+func TestCoalescedEnqueuesGatherWhileThePoolIsBusy(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		pool := h.DB.Pool(t, pgtest.MaxConns(1))
+		client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		busy, err := pool.Acquire(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		var callers sync.WaitGroup
+		for n := range 45 {
+			callers.Go(func() {
+				if _, err := PlainJob.Enqueue(t.Context(), client, Job{N: n}); err != nil {
+					t.Error(err)
+				}
+			})
+			time.Sleep(5 * time.Millisecond) // on the bubble's clock
+		}
+		busy.Release()
+		callers.Wait()
+		// Five are sent on their own, two batches are in flight, and the rest make up one or two more.
+		if n := Value[int](t, h.Admin, "select count(distinct xmin::text) from pgqueue.task_live"); n > 9 {
+			t.Errorf("the enqueues took %d transactions, want at most 9", n)
+		}
+	})
+}
