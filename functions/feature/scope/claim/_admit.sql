@@ -87,7 +87,7 @@ begin
 		select array_agg(distinct b.wait_key),
 			array_agg(row(b.id, null, array[b.wait_key], null, null, c.lease_id, b.run_after)::pgqueue._ended_task)
 		into v_left, v_moved
-		from unnest(v_result.blocked) b where b.wait_key <> all (v_result.keys);
+		from unnest(v_result.blocked) b where b.wait_key is not null and b.wait_key <> all (v_result.keys);
 		if v_left is not null then
 			v_woken := (pgqueue._wake_past_front(c.namespace, v_left, v_moved || v_moved, c.now, true)).woken
 				|| pgqueue._wake_fitting(c.namespace, case when v_bulk then v_left end, {{ template "lookahead" "c.max_tasks" }}, c.now);
