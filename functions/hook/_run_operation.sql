@@ -56,7 +56,7 @@ begin
 	elsif p_operation = 'check sequences' then -- items: ctids in sequence_entry
 		select c.woken, c.more, c.changed into woken, more, changed from pgqueue._check_sequences(p_namespace, p_items::tid[], p_now) c;
 	elsif p_operation in ('wake', 'check wait lists', 'search wait lists') then -- items: resource keys
-		select w.woken, w.more, w.openings into woken, more, openings
+		select w.woken, w.more, w.openings, w.offered into woken, more, openings, changed
 		from pgqueue._check_wait_lists(p_namespace, p_items, p_operation, p_now) w;
 	elsif p_operation = 'release oversized' then -- items: resource keys
 		select r.woken, r.more into woken, more from pgqueue._release_oversized(p_namespace, p_items, p_now) r;

@@ -111,6 +111,7 @@ func TestS25_BacklogBetweenAnotherType(t *testing.T) {
 	q := newCountingEnv(t)
 	ids := q.load(400, onKey+", 'task_name', case when i % 2 = 0 then 'export' else 'mail' end")
 	q.blockAll()
+	q.Expire(t, q.lease) // it could take the busy worker's tasks
 	exporter, mailer := q.workerFor("{export}"), q.workerFor("{mail}")
 	q.pollFor(exporter, 0)
 	q.updates()
@@ -228,6 +229,7 @@ func TestS5_BacklogBehindABusyWorker(t *testing.T) {
 			q.load(60, onKey+", 'task_name', 'other', 'priority', "+priority)
 			blocked := q.load(5, onKey)
 			q.blockAll()
+			q.Expire(t, q.lease) // it could take the busy worker's tasks
 			q.pollFor(q.workerFor("{other}"), 0)
 			q.lease = q.workerFor("{work}")
 			q.after(0)

@@ -243,8 +243,13 @@ var waitLists = []Mutation{
 	},
 	{
 		Name:  "outcomes that starve a worker that polls",
-		Edits: []Edit{{"_wake_past_front", "o.poll_state = 'away'", "false"}},
+		Edits: []Edit{{"_wake_past_front", "coalesce(o.poll_state, 'away') = 'away'", "false"}},
 		Tests: "TestS8_IdleWorker",
+	},
+	{
+		Name:  "outcomes that starve a worker that calls claim",
+		Edits: []Edit{{"_wake_past_front", "coalesce(o.poll_state, 'away')", "o.poll_state"}},
+		Tests: "TestS8_WorkerThatPollsRarely",
 	},
 	{
 		Name:  "tasks that move to another key and wake none",

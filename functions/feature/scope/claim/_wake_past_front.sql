@@ -1,12 +1,11 @@
 {{- /* The queues of the lease o, and the fields that "takes" reads. */ -}}
 {{- define "kind of lease" }}o.queues, coalesce(o.claim_filter, o.task_names) as names, o.suspects is not null as suspects{{ end -}}
-{{- /* A worker that does not listen comes for a woken task within this time, unless it is full. It polls every 2 seconds by default. */ -}}
-{{- $pollTime := "interval '3 seconds'" -}}
 -- Passes the slots that p_tasks had of p_keys to the next tasks that their own workers can run, if a wait list begins with a woken task
 -- that those skip and whose workers are full. Otherwise the slots would stay unused until the sweep.
 --
 -- The first task's workers count as full if they have started another of its type since it was woken, or if they have had time to claim it.
--- A worker that does not listen needs longer for that, and would starve if the slots were always taken again before its next poll.
+-- One that does not listen, or calls claim, has until the task counts as abandoned. Its lease does not show whether it is full, and it
+-- would starve if the slots were always taken again before its next poll.
 -- Their own outcomes must keep a task woken ahead for that to show. _wake does so in a single list, and this function if there are several.
 --
 -- p_moved: p_tasks have not run, but moved to other keys' lists. The search then goes past the tasks that a proxy stands for.
@@ -47,15 +46,17 @@ begin
 		where case when not t.claimable or not f.queues && array[l.queue::text, '*'] then false
 			when {{ template "takes" }}
 				then cardinality(k.lines) > 1 and l.proxy is null and {{ template "is below its limit" "k" }} is not true
-			when t.requeued_at <= p_now - {{ $pollTime }} or (
+			when t.requeued_at <= p_now - {{ template "abandoned after" }} or (
 				select true from unnest(k.holders) h (id)
 				cross join lateral (
-					select o.name, o.started_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = h.id limit 1
+					select o.name, o.policy, o.started_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = h.id limit 1
 				) s
-				where s.name = t.name and s.started_at >= t.requeued_at limit 1) then true
+				where (s.name, s.policy -> 'requires') is not distinct from (t.name, t.policy -> 'requires')
+					and s.started_at >= t.requeued_at limit 1) then true
 			else {{ template "is unclaimed" "t" }} and not exists (
 				select from pgqueue.lease o cross join lateral (select {{ template "kind of lease" }}) f
-				where o.namespace = p_namespace and o.closed_at is null and o.poll_state = 'away' and {{ template "takes" }}) end
+				where o.namespace = p_namespace and o.closed_at is null and o.expires_at > p_now and coalesce(o.poll_state, 'away') = 'away'
+					and (f.queues && array[l.queue::text, '*']) is not false and {{ template "takes" }}) end
 	loop
 		exit when pgqueue._cleanup_deferred(p_namespace); -- every outcome would read the dead index entries of all tasks that have passed
 		v_groups := pgqueue._wait_groups(p_namespace, array_fill(v_offer.key, array[cardinality(v_offer.lists)]), v_offer.lists,

@@ -7,8 +7,10 @@
 --   search wait lists  it also serves busy ones, and the keys that are below their limit, which takes more reads
 --
 -- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
+-- offered: 1 if a check has woken tasks for an idle worker that skips others, or else null.
 create or replace function pgqueue._check_wait_lists(
-	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb)
+	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb,
+	out offered bigint)
 returns record
 language plpgsql
 volatile
@@ -44,6 +46,7 @@ begin
 	if v_woken is null and v_free is not null then
 		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, p_now);
 		more := more or v_hidden.more;
+		offered := case when v_check and v_hidden.more then bigint '1' end;
 		woken := woken || pgqueue._wake_tasks(p_namespace,
 			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);
 		woken := woken || pgqueue._wake_tasks(p_namespace, v_hidden.to_wake, true)

@@ -2,6 +2,8 @@
 {{- $visitEvery := "interval '0.5 seconds'" -}}
 {{- /* Searches take at most 5% of the time, because other keys' openings wait for them. Quick ones can run with every visit. */ -}}
 {{- $searchPause := "least(greatest(20 * (pgqueue._now() - v_began), interval '0.45 seconds'), interval '30 seconds')" -}}
+{{- /* How long visits stay frequent after an offer. Longer tasks lose little to the usual pause. */ -}}
+{{- $followFor := "interval '1 second'" -}}
 -- Wakes the tasks whose resource key has gained free capacity without an outcome, or whose wake-up an outcome has missed.
 --
 -- A searching step visits the next keys that have wait lists. The other steps revisit the keys that the last search found, which
@@ -26,6 +28,7 @@ declare
 	v_listed text[];
 	v_batch record;
 	v_next timestamptz;
+	v_frequent_until timestamptz := (s.cursors ->> 'frequent visits until')::timestamptz;
 begin
 	if v_visiting and s.searching then
 		v_listed := array(
@@ -44,6 +47,8 @@ begin
 	v_batch := pgqueue._run_batch(v_namespace,
 		case when v_searching then 'search wait lists' when v_visiting then 'check wait lists' else 'wake' end, v_keys, s.now);
 	s.woken := s.woken || v_batch.woken;
+	-- After an offer, the key may be full at the next step. But outcomes cannot always pass the front of its list (see _wake_past_front).
+	v_frequent_until := case when v_batch.changed > 0 then s.now + {{ $followFor }} else v_frequent_until end;
 	select jsonb_object_agg(o.key, o.at), min(o.at) into v_openings, v_next
 	from (
 		select e.key, e.value::timestamptz as at
@@ -52,7 +57,7 @@ begin
 		limit {{ template "keys per step" }}
 	) o;
 	s.cursors := s.cursors - 'openings' - 'polls' || jsonb_strip_nulls(jsonb_build_object(
-		'openings', v_openings, 'keys visited', case when v_visiting then s.now end,
+		'openings', v_openings, 'keys visited', case when v_visiting then s.now end, 'frequent visits until', v_frequent_until,
 		'next list search', case when v_searching
 			then s.now + {{ $searchPause }} end,
 		'polls', case when v_openings is null then null when v_visiting then pgqueue._plan_polls(v_namespace, v_openings, s.now)
@@ -61,7 +66,7 @@ begin
 	if not v_visiting or s.cursors ->> 'resource keys' is not null then
 		s.more := true;
 		s.next_due := least(s.next_due, {{ $visitEvery }});
-	elsif v_batch.more then
+	elsif v_batch.more or v_frequent_until - s.now between interval '0' and {{ $followFor }} then
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
 	return s;
