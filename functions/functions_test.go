@@ -154,7 +154,7 @@ func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
 
 // READ UNCOMMITTED behaves as READ COMMITTED, so a comparison with the latter alone would take it for a stricter level.
 func TestIsolationLevelsAreTestedInOneWay(t *testing.T) {
-	const exempt = "feature/scope/_serve_keys.sql" // at READ UNCOMMITTED, it only forgoes a wait for busy keys
+	const exempt = "feature/scope/claim/_lock_keys.sql" // at READ UNCOMMITTED, it only forgoes a wait for busy keys
 	read := regexp.MustCompile(`(upper\()?current_setting\('transaction_isolation'\)( (not )?in \('repeatable read', 'serializable'\))?`)
 	for file, code := range bodies(t) {
 		for _, match := range read.FindAllStringSubmatch(code, -1) {
