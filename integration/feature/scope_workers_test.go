@@ -304,7 +304,7 @@ func TestS14_RateBehindABusyWorker(t *testing.T) {
 	t.Parallel()
 	for _, exports := range []int{20, 300} {
 		q := newLimitEnv(t)
-		q.limit("'k', rate => 5, per => '200 ms'")
+		q.limit("'k', rate => 1, per => '40 ms'")
 		q.twoServices(exports, 0)
 		q.pollFor(q.workerFor("{export}"), 0)
 		started := 0

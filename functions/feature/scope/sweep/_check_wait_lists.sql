@@ -25,6 +25,7 @@ declare
 	v_limit integer;
 	v_hidden record;
 	v_woken text[];
+	v_offered boolean := false;
 begin
 	if v_stalled <> '{}' then
 		v_stalled := array(select jsonb_object_keys(pgqueue._key_lockers(p_namespace, pgqueue._no_slot_requests(v_stalled))));
@@ -45,8 +46,7 @@ begin
 	more := woken is not null or v_stalled <> '{}';
 	if v_woken is null and v_free is not null then
 		v_hidden := pgqueue._tasks_for_each_worker(p_namespace, v_free, v_search, p_now);
-		more := more or v_hidden.more;
-		offered := case when v_check and v_hidden.more then bigint '1' end;
+		v_offered := v_hidden.more is true;
 		woken := woken || pgqueue._wake_tasks(p_namespace,
 			v_hidden.to_requeue || case when v_search then pgqueue._tasks_to_requeue(p_namespace, v_free, p_now) end, false);
 		woken := woken || pgqueue._wake_tasks(p_namespace, v_hidden.to_wake, true)
@@ -55,13 +55,14 @@ begin
 		v_woken := pgqueue._wake_fitting(p_namespace, v_free_keys, v_limit, p_now);
 	end if;
 	woken := woken || v_woken;
-	more := (more or v_woken is not null) is true;
+	more := more or v_offered or v_woken is not null;
+	offered := case when v_check and v_offered then bigint '1' end;
 	if v_search then -- also wake the tasks that a rate which claims do not reach will allow before the next search
 		woken := woken || pgqueue._wake_fitting(p_namespace,
 			(select array_agg(r.key) from unnest(v_free) r where r.per is not null and {{ template "is below its limit" "r" }}),
 			v_limit, p_now + {{ template "sweep pause" }});
 	end if;
-	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_woken is not null, p_now))) into openings
+	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_offered or v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r
 	where cardinality(r.wait_lists) > 0 and (r.per is not null or r.opens_at is not null);
 end
