@@ -3,6 +3,7 @@
 -- stops if a claim does reach the limit (see _tasks_to_requeue).
 declare
 	v_now constant timestamptz := pgqueue._now();
+	v_fence constant bigint := (extract(epoch from v_now) * 1000000)::bigint;
 	v_namespace text := p_position ->> 0;
 	v_keys text[];
 	v_locked record;
@@ -16,7 +17,7 @@ begin
 		return case when v_namespace is not null then jsonb_build_array(v_namespace, '') end;
 	end if;
 	v_keys := array(select k from pgqueue._waiting_keys(v_namespace, p_position ->> 1, 1000) k);
-	v_locked := pgqueue._take_resource_keys(v_namespace, pgqueue._no_slot_requests(v_keys), 0, v_now);
+	v_locked := pgqueue._take_resource_keys(v_namespace, pgqueue._no_slot_requests(v_keys), v_fence);
 	foreach v_capacity in array pgqueue._read_capacities(v_namespace, v_locked.taken, v_now, false) loop
 		-- A key's fencing token is the time of its last claim, in microseconds.
 		perform from pgqueue._resource_capacity(v_namespace, pgqueue._no_slot_requests(array[v_capacity.key]),
@@ -30,7 +31,7 @@ begin
 	end loop;
 	if v_unused is not null then
 		perform pgqueue._save_capacities(v_namespace, v_unused, null, null,
-			greatest(v_locked.fence, (select max(r.fence) from unnest(v_unused) r)), v_now);
+			greatest(v_fence, (select max(r.fence) from unnest(v_unused) r)), v_now);
 	end if;
 	return jsonb_build_array(v_namespace, v_keys[1000]);
 end

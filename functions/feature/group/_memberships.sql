@@ -1,4 +1,5 @@
-{{- define "membership edge" }}row(coalesce(m.parent_id, m.group_id), m.task_id, case when m.parent_id is null then 'member' else 'child' end,
+{{- define "membership edge" -}}
+row(coalesce(m.parent_id, m.group_id), m.task_id, case when m.parent_id is null then 'member' else 'child' end,
 				(select case when m.joined_at = {{ template "need only end" }} then 'END' else 'SUCCESS' end from pgqueue.task_live t
 				where t.namespace = p_namespace and t.id = m.task_id and t.status in ('READY', 'RUNNING') limit 1),
 				m.group_id)::pgqueue.wait_edge{{ end -}}
