@@ -154,11 +154,10 @@ func TestOnlyLaneKnowsTheNamesOfLanes(t *testing.T) {
 
 // READ UNCOMMITTED behaves as READ COMMITTED, so a comparison with the latter alone would take it for a stricter level.
 func TestIsolationLevelsAreTestedInOneWay(t *testing.T) {
-	const exempt = "feature/scope/claim/_lock_keys.sql" // at READ UNCOMMITTED, it only forgoes a wait for busy keys
 	read := regexp.MustCompile(`(upper\()?current_setting\('transaction_isolation'\)( (not )?in \('repeatable read', 'serializable'\))?`)
 	for file, code := range bodies(t) {
 		for _, match := range read.FindAllStringSubmatch(code, -1) {
-			if inMessage, tested := match[1] != "", match[2] != ""; !inMessage && !tested && file != exempt {
+			if inMessage, tested := match[1] != "", match[2] != ""; !inMessage && !tested {
 				t.Errorf("%s must test the isolation level with [not] in ('repeatable read', 'serializable')", file)
 			}
 		}
@@ -167,15 +166,12 @@ func TestIsolationLevelsAreTestedInOneWay(t *testing.T) {
 
 // A claim's filter has both its types and its capabilities; see "Capabilities" in README.md.
 func TestFiltersByTypeAlsoTestCapabilities(t *testing.T) {
-	exempt := []string{
-		"_wait_groups",     // it filters types, and _wait_list_heads then filters their tasks
-		"_holds_up_others", // a task that the claim cannot take only shortens its wait for busy keys
-	}
+	const exempt = "_wait_groups" // it filters types, and _wait_list_heads then filters their tasks
 	filter := regexp.MustCompile(`\.name = any \(([pv]_task_names|c\.task_names|f\.names)\)`)
 	for file, code := range bodies(t) {
 		for statement := range strings.SplitSeq(code, ";") {
 			filters, tests := len(filter.FindAllString(statement, -1)), strings.Count(statement, "pgqueue._is_capable(")
-			if filters > tests && !slices.Contains(exempt, functionIn(file)) {
+			if filters > tests && functionIn(file) != exempt {
 				t.Errorf("a statement in %s has %d filters by type, but %d calls of _is_capable", file, filters, tests)
 			}
 		}

@@ -20,7 +20,7 @@ begin
 	v_ranges := coalesce(c.ranges, pgqueue._find_ranges(v_namespace, c.queues, v_task_names, v_now, {{ $maxLanes }}, true));
 	perform from (select r.* from unnest(v_ranges) r order by r.last_due is null limit {{ $maxLanes }}) r
 	cross join lateral (
-		select o.resource_keys, o.name, o.xmin as created_by, o.xmax as locked_by, o.tableoid as table_id, o.ctid as row_id
+		select o.resource_keys, o.name, o.policy, o.xmin as created_by, o.xmax as locked_by, o.tableoid as table_id, o.ctid as row_id
 		from pgqueue.task_live o
 		where o.namespace = v_namespace and o.queue = r.queue and o.claimable and o.priority = r.priority and o.lane = r.lane
 			and (o.run_after, o.id) >= (r.run_after, r.id) and o.run_after <= least(v_now, coalesce(r.last_due, r.run_after))
@@ -28,7 +28,7 @@ begin
 		limit case when r.last_due is null then 1 else {{ $maxTasks }} / least(cardinality(v_ranges), {{ $maxLanes }}) end
 	) t
 	where (p_keys && t.resource_keys) is not true and (t.name = any (v_task_names)) is not false
-		and pgqueue._lockable(t.created_by, t.locked_by, t.table_id, t.row_id)
+		and pgqueue._is_capable(v_task_names, t.policy) and pgqueue._lockable(t.created_by, t.locked_by, t.table_id, t.row_id)
 	limit 1;
 	return found;
 end

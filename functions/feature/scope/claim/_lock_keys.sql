@@ -31,7 +31,7 @@ begin
 			select from unnest(pgqueue._read_capacities(p_claim.namespace, requests, start_at, true)) r
 			where r.key = any ((p_tasks[1]).keys) and r.fence < {{ template "token at" $unusedSince }});
 	end if;
-	if v_wait and current_setting('transaction_isolation') = 'read committed' then
+	if v_wait and current_setting('transaction_isolation') not in ('repeatable read', 'serializable') then
 		v_locked := pgqueue._await_resource_keys(p_claim, p_claim.namespace, requests, p_fence);
 		slow := pgqueue._now() - start_at > {{ $slowLock }};
 		-- A rate counts from the real start, which must precede the tasks' expiry. The tasks of a batch share one start time.
