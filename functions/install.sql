@@ -772,6 +772,7 @@ $$;
 {{ template "operate/task/_search_spellings.sql" . }}
 {{ template "operate/task/_tasks_of_key.sql" . }}
 {{ template "operate/task/_search_step.sql" . }}
+{{ template "operate/task/_search_ids.sql" . }}
 {{ template "operate/task/_retrying_tasks.sql" . }}
 {{ template "operate/task/_search_error.sql" . }}
 {{ template "operate/task/_search_statuses.sql" . }}
