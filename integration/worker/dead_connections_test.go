@@ -7,8 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -98,6 +102,34 @@ func TestWorkerCutConnections(t *testing.T) {
 			return err
 		})
 		awaitSuccess(t, h, receipt.TaskID)
+	}
+}
+
+// L16: terminated connections are no outage, even if several workers have left idle ones for claims.
+func TestL16_PingAfterCutConnections(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	h, ctx := NewClientEnv(t), t.Context()
+	pool := h.DB.Pool(t, pgtest.Configure(func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["application_name"] = t.Name() }))
+	db, err := conn.Open(ctx, pool)
+	if err != nil {
+		t.Fatal(err)
+	}
+	db, release, err := db.ForWorker(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	err = db.Do(ctx, conn.Claim, func(gen.DB) error {
+		return db.Do(ctx, conn.Claim, func(gen.DB) error { return db.Do(ctx, conn.Maintenance, func(gen.DB) error { return nil }) })
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	Exec(t, h.Admin, `select pg_catalog.pg_terminate_backend(pid, 5000) from pg_catalog.pg_stat_activity
+		where datname = current_database() and application_name = $1::text`, t.Name())
+	if err := db.Ping(ctx); err != nil {
+		t.Errorf("the server counts as unavailable: %v", err)
 	}
 }
 
