@@ -202,7 +202,7 @@ func TestM7_CleanupWaits(t *testing.T) {
 
 	// While an old snapshot prevents vacuuming, wake_step only rarely searches for resource keys that have waiting tasks (see _wake_step).
 	// Between searches, it must still wake the tasks of the keys that the last search found. To test this, the second loop below postpones
-	// the maintenance job 'search' indefinitely, so that only its first iteration can search.
+	// the maintenance job 'search', so that only its first iteration can search.
 	var limited []uuid.UUID
 	for range 3 {
 		limited = append(limited, e.Keyed(t, "k"))
@@ -214,7 +214,7 @@ func TestM7_CleanupWaits(t *testing.T) {
 		e.WantStarts(t, conn, lease)
 		clock.Forward(t, 2*time.Millisecond)
 		e.Sweep(t)
-		Exec(t, conn, "update pgqueue.chore set due_at = 'infinity' where namespace = $1::text and name = 'search'", e.NS)
+		Exec(t, conn, "update pgqueue.chore set due_at = due_at + '1 minute' where namespace = $1::text and name = 'search'", e.NS)
 	}
 	if OrOnCitus(true, false) {
 		Exec(t, conn, "select pgqueue.enqueue('work', resource_keys => '{other}', namespace => $1::text) from generate_series(1, 200)", e.NS)
