@@ -111,6 +111,34 @@ func TestL39_FullQueueWakesOthers(t *testing.T) {
 	})
 }
 
+// A periodic poll replaces a dead waiter even if its task fills the worker's queue, which gives the worker other peers.
+func TestL35_L39_DeadWorkerCostsOnePoll(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, keys string
+		paced      bool
+	}{{"plain", "{}", false}, {"resource key", "{k}", false}, {"slow commits", "{}", true}} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t)
+			for _, name := range []string{"fills", "idle", "dead"} {
+				f.join(name, gen.OpenLeaseParams{Queues: []string{"slow", "default"}})
+			}
+			if c.paced {
+				f.congest("dead")
+			}
+			f.addSlow(1, "resource_keys => '"+c.keys+"'")
+			f.woken()
+			f.clock.Forward(t, time.Second)
+			f.poll("fills", 10, 1, slowSlots(1), routine)
+			f.addSlow(1)
+			if got := f.woken(); !strings.Contains(got, "idle") {
+				t.Errorf("woke %q, want the worker that has a slot", got)
+			}
+		})
+	}
+}
+
 func TestL39_TurnInLockedQueueIsPassedLater(t *testing.T) {
 	t.Parallel()
 	f, lease := newFleet(t), gen.OpenLeaseParams{Queues: []string{"slow"}}

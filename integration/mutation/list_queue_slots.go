@@ -12,4 +12,9 @@ var queueSlots = []Mutation{
 		Edits: []Edit{{"_leave_full_queues", "hashtextextended(s.key, 0)", "0"}},
 		Tests: "TestL39_FullQueueWakesOthers",
 	},
+	{
+		Name:  "poll that fills a queue and overlooks a dead waiter",
+		Edits: []Edit{{"_leave_full_queues", "null, v_routine)", "null, false)"}},
+		Tests: "TestL35_L39_DeadWorkerCostsOnePoll",
+	},
 }

@@ -29,7 +29,7 @@ declare
 begin
 	v_turn.waiter := w;
 	v_turn.state := p_state;
-	if v_held and not v_mine and p_routine and c.poll_state = 'waiting'
+	if v_held and not v_mine and p_routine and c.poll_state in ('waiting', 'unsettled')
 		and c.tasks[1].run_after <= c.now - {{ template "time to answer" }} then
 		v_turn.missing := w.lease_id;
 		return v_turn;

@@ -1,7 +1,7 @@
 -- Keeps a worker from being the only one that is woken for a queue in which it has no free slot after the claim p_claim. Such a worker is a
 -- peer only of those that have the same full queues (see core/poll/README.md). The function gives up its turns among any other
--- peers, and returns the claim with the new peer_key and without the full queues.
-create or replace function pgqueue._leave_full_queues(p_claim pgqueue._claiming, p_queue_slots jsonb)
+-- peers, and returns the claim with the new peer_key and without the full queues. p_routine: as in poll.
+create or replace function pgqueue._leave_full_queues(p_claim pgqueue._claiming, p_queue_slots jsonb, p_routine boolean)
 returns pgqueue._claiming
 language plpgsql
 volatile
@@ -10,6 +10,8 @@ declare
 	c alias for p_claim;
 	v_namespace constant text := c.namespace;
 	v_usual_key constant bigint := pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names);
+	-- An idle worker's periodic poll must still find out that the waiter of its former peers has missed the task.
+	v_routine constant boolean := p_routine and c.poll_state = 'waiting';
 	v_key bigint;
 	v_former_keys bigint[] := array_remove(array[c.peer_key], null);
 	v_full text[];
@@ -41,7 +43,7 @@ begin
 
 	foreach c.peer_key in array array_remove(v_former_keys, v_key) loop
 		c.poll_state := 'unsettled'; -- so that _update_waiters looks at every queue, and stores the peer_key
-		v_left := pgqueue._update_waiters(c, 'away', null, false);
+		v_left := pgqueue._update_waiters(c, 'away', null, v_routine);
 		c.notify := c.notify || v_left.notify;
 		c.next_poll := least(c.next_poll, v_left.next_poll); -- it keeps a turn whose row is locked
 	end loop;
