@@ -167,6 +167,23 @@ func TestS25_SlotsThatBecomeFree(t *testing.T) {
 	}
 }
 
+// S25, J1: a tenant keeps its turns while its last blocked tasks lie just in front of another tenant's woken ones.
+func TestS25_EndOfTheFirstBacklog(t *testing.T) {
+	t.Parallel()
+	q, ids := newBacklog(t, "'k', capacity => 21", 100, onKey+", 'fairness_key', 'f' || (i < 40)")
+	q.after(0)
+	running := q.ClaimMany(t, q.Pool, q.lease, 20)
+	q.after(time.Second)
+	for round := range 2 {
+		q.complete(running)
+		running = q.ClaimMany(t, q.Pool, q.lease, 20)
+		first := slices.DeleteFunc(slices.Clone(running), func(task gen.ClaimedTask) bool { return slices.Index(ids, task.ID) >= 40 })
+		if len(first) != 10 {
+			t.Errorf("in round %d, the first tenant got %d of 20 starts", round, len(first))
+		}
+	}
+}
+
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
 func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	t.Parallel()

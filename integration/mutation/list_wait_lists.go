@@ -132,6 +132,11 @@ var waitLists = []Mutation{
 		Tests: "TestS5_ProgressModelOfLarge",
 	},
 	{
+		Name:  "outcome that judges a list's front by one task",
+		Edits: []Edit{{"_wake", "limit l.usable)", "offset l.usable - 1 limit 1)"}},
+		Tests: "TestS25_EndOfTheFirstBacklog",
+	},
+	{
 		Name:  "rate that outgrows its woken tasks",
 		Edits: []Edit{{"_check_wait_lists", "p_now + interval '1 second'", "p_now"}},
 		Tests: "TestS25_LargeClaim",

@@ -63,10 +63,8 @@ begin
 		select array_agg(case when n.claimable then 0 else l.slots end order by l.ordinality) into v_slots
 		from rows from (unnest(v_keys), unnest(v_slots), unnest(v_usable), unnest(v_lists)) with ordinality l (key, slots, usable)
 		left join lateral (
-			select t.claimable from pgqueue.task_live t
-			where l.usable > 0 and {{ template "in wait list" "l.key" }}
-				and (t.run_after, t.id) >= (l.due, l.id)
-			order by t.run_after, t.id offset l.usable - 1 limit 1
+			select bool_and(t.claimable) as claimable
+			from (select t.claimable {{ template "scan wait list" "l.usable > 0" }} limit l.usable) t
 		) n on true;
 	end if;
 	if v_lists is not null then
