@@ -187,14 +187,22 @@ func TestS25_EndOfTheFirstBacklog(t *testing.T) {
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
 func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	t.Parallel()
-	q, _ := newBacklog(t, "'k', capacity => 3", 50, onKey)
-	q.work(1200 * time.Millisecond)
-	before := explainScope(t, q.Env, "k").Waiting
-	for range 10 {
-		q.load(1, onKey+", 'priority', 1")
-		q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+	for _, locked := range []bool{false, true} {
+		t.Run(fmt.Sprint("the first is locked: ", locked), func(t *testing.T) {
+			q, ids := newBacklog(t, "'k', capacity => 3", 50, onKey)
+			if locked {
+				Exec(t, q.OpenTransaction(t, ReadCommitted),
+					"select from pgqueue.task_live where namespace = $1::text and id = $2::uuid for update", q.NS, ids[0].String())
+			}
+			q.work(1200 * time.Millisecond)
+			before := explainScope(t, q.Env, "k").Waiting
+			for range 10 {
+				q.load(1, onKey+", 'priority', 1")
+				q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+			}
+			q.wantBlocked("k", before)
+		})
 	}
-	q.wantBlocked("k", before)
 }
 
 // S22: until an upgrade has built the index of groups, the sweep does not read a wait list once for each tenant.

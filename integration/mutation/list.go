@@ -338,7 +338,7 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "outcome that waits for who has locked a waiting task",
-		Edits: []Edit{{"_wake", "for no key update skip locked", "for no key update"}},
+		Edits: []Edit{{"_wake", "skip locked\n\t\t\t\t) n", "\n) n"}},
 		Tests: "TestS5_OutcomesNeverWaitForLocks",
 	},
 	{

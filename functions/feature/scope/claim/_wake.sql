@@ -1,3 +1,5 @@
+{{- $canWake := `case when not t.claimable and t.status = 'READY' and not pgqueue._just_expired(t.expires_at, p_now)
+							then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end` -}}
 -- Passes on a slot for each element of p_keys, by waking the key's next task in each queue. Returns the queues to notify, or null if it
 -- woke none. It reads no limit, and skips locked tasks, so concurrent outcomes wake different ones. It leaves a key to the sweep if the
 -- last claim found that its rate, and not its capacity, holds tasks back. p_tasks: the tasks that had the slots.
@@ -60,11 +62,17 @@ begin
 	end if;
 	-- Below the limit, tasks also start from other places than the front of the list. So wake none if the front has enough for every slot.
 	if v_capped then
-		select array_agg(case when n.claimable then 0 else l.slots end order by l.ordinality) into v_slots
+		select array_agg(case when l.usable > 0 and n.blocked is null then 0 else l.slots end order by l.ordinality) into v_slots
 		from rows from (unnest(v_keys), unnest(v_slots), unnest(v_usable), unnest(v_lists)) with ordinality l (key, slots, usable)
 		left join lateral (
-			select bool_and(t.claimable) as claimable
-			from (select t.claimable {{ template "scan wait list" "l.usable > 0" }} limit l.usable) t
+			select w.blocked
+			from (select t.ctid as row_id, t.claimable {{ template "scan wait list" "l.usable > 0" }} limit l.usable) f
+			cross join lateral ( -- this locks the first task that the update below wakes
+				select true as blocked from pgqueue.task_live t
+				where t.namespace = p_namespace and t.ctid = f.row_id and {{ $canWake }}
+				for no key update skip locked
+			) w
+			where not f.claimable limit 1
 		) n on true;
 	end if;
 	if v_lists is not null then
@@ -78,9 +86,7 @@ begin
 					select t.ctid as row_id
 					from pgqueue.task_live t
 					where {{ template "in wait list" "l.key" }}
-						and (t.run_after, t.id) >= (l.due, l.id) and case when not t.claimable and t.status = 'READY'
-							and not pgqueue._just_expired(t.expires_at, p_now)
-							then pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) end
+						and (t.run_after, t.id) >= (l.due, l.id) and {{ $canWake }}
 					order by t.run_after, t.id
 					limit l.slots
 					for no key update skip locked
