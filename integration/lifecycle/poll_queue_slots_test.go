@@ -139,6 +139,30 @@ func TestL35_L39_DeadWorkerCostsOnePoll(t *testing.T) {
 	}
 }
 
+// A polling waiter does not count as dead because of a task in a queue that is full for it.
+func TestL39_L45_FullQueueIsNotHeldAgainstAWaiter(t *testing.T) {
+	t.Parallel()
+	for name, slotsBefore := range map[string]int{"a worker joins its peers": 1, "a worker leaves them": 0} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t)
+			lease := gen.OpenLeaseParams{Queues: []string{"slow", "default"}}
+			f.join("other", lease)
+			f.poll("other", 10, 0, slowSlots(slotsBefore))
+			f.join("full", lease)
+			f.poll("full", 10, 0, slowSlots(0))
+			f.congest("full", slowSlots(0))
+			f.addSlow(1)
+			f.clock.Forward(t, time.Second)
+			f.poll("other", 10, 1, slowSlots(2-slotsBefore), routine)
+			if Value[bool](t, f.Pool, `select exists (select from pgqueue.queue q, unnest(q.watches) w
+				where q.namespace = $1 and $2::uuid = any (w.absent))`, f.NS, f.leases["full"]) {
+				t.Error("the waiter is listed as absent")
+			}
+		})
+	}
+}
+
 func TestL39_TurnInLockedQueueIsPassedLater(t *testing.T) {
 	t.Parallel()
 	f, lease := newFleet(t), gen.OpenLeaseParams{Queues: []string{"slow"}}

@@ -9,12 +9,12 @@ var queueSlots = []Mutation{
 	},
 	{
 		Name:  "queue slots that do not change a worker's peers",
-		Edits: []Edit{{"_leave_full_queues", "hashtextextended(s.key, 0)", "0"}},
+		Edits: []Edit{{"_leave_full_queues", "bit_xor(hashtextextended(s.key, 0)), 0)", "0, 0)"}},
 		Tests: "TestL39_FullQueueWakesOthers",
 	},
 	{
 		Name:  "poll that fills a queue and overlooks a dead waiter",
-		Edits: []Edit{{"_leave_full_queues", "null, v_routine)", "null, false)"}},
+		Edits: []Edit{{"_leave_full_queues", "null, v_routine and", "null, false and"}},
 		Tests: "TestL35_L39_DeadWorkerCostsOnePoll",
 	},
 }

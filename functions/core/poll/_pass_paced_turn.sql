@@ -29,8 +29,8 @@ declare
 begin
 	v_turn.waiter := w;
 	v_turn.state := p_state;
-	if v_held and not v_mine and p_routine and c.poll_state in ('waiting', 'unsettled')
-		and c.tasks[1].run_after <= c.now - {{ template "time to answer" }} then
+	if v_held and not v_mine and p_routine and (c.poll_state = 'waiting' or c.poll_state = 'unsettled' and p_state = 'away')
+		and c.served <> '{}' and c.tasks[1].run_after <= c.now - {{ template "time to answer" }} then
 		v_turn.missing := w.lease_id;
 		return v_turn;
 	elsif p_state in ('busy', 'away') then

@@ -13,6 +13,7 @@ declare
 	-- An idle worker's periodic poll must still find out that the waiter of its former peers has missed the task.
 	v_routine constant boolean := p_routine and c.poll_state = 'waiting';
 	v_key bigint;
+	v_key_before bigint; -- of the peers that could have taken what this claim took
 	v_former_keys bigint[] := array_remove(array[c.peer_key], null);
 	v_full text[];
 	v_queue text;
@@ -20,7 +21,9 @@ declare
 	w pgqueue._waiter;
 	v_left record;
 begin
-	select array_agg(s.key order by s.key), v_usual_key # coalesce(bit_xor(hashtextextended(s.key, 0)), 0) into v_full, v_key
+	select array_agg(s.key order by s.key), v_usual_key # coalesce(bit_xor(hashtextextended(s.key, 0)), 0),
+		v_usual_key # coalesce(bit_xor(hashtextextended(s.key, 0)) filter (where s.value::integer = 0), 0)
+	into v_full, v_key, v_key_before
 	from jsonb_each(p_queue_slots) s
 	where s.value::integer <= (
 		select least(count(*), case when c.together then 1 end) from unnest(c.tasks) t where t.queue = s.key);
@@ -43,7 +46,7 @@ begin
 
 	foreach c.peer_key in array array_remove(v_former_keys, v_key) loop
 		c.poll_state := 'unsettled'; -- so that _update_waiters looks at every queue, and stores the peer_key
-		v_left := pgqueue._update_waiters(c, 'away', null, v_routine);
+		v_left := pgqueue._update_waiters(c, 'away', null, v_routine and c.peer_key = v_key_before);
 		c.notify := c.notify || v_left.notify;
 		c.next_poll := least(c.next_poll, v_left.next_poll); -- it keeps a turn whose row is locked
 	end loop;
