@@ -100,6 +100,22 @@ func TestL45_NotificationsReturnWithFastCommits(t *testing.T) {
 	}
 }
 
+// A poll that passes the turn waits for the busy lock itself, so the more callers there are, the fewer polls can notice.
+func TestL45_PollOfManyTasksNoticesSlowCommits(t *testing.T) {
+	t.Parallel()
+	for range 3 { // any poll may test the lock by chance
+		f := newFleet(t, "a")
+		f.clock.SlowCommits(t, 4)
+		for range 8 {
+			f.add()
+		}
+		f.wantPolling("eight tasks have notified", f.poll("a", 10, 8))
+		if !f.isPaced() {
+			t.Error("notifications stay on")
+		}
+	}
+}
+
 func TestL45_ChanceCollisionChangesNothing(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "a")

@@ -1,5 +1,6 @@
-{{- /* The share of woken polls that test the notification lock, while none has found it busy. A test reads the server's lock table. */ -}}
-{{- $sampled := "0.125" -}}
+{{- /* Whether a woken poll tests the notification lock, while none has found it busy. A test reads the server's lock table, so there is one
+for eight tasks. Counting polls would not do: they become rare as the lock gets busier, because some of them wait for it. */ -}}
+{{- $sampled := "8 * random() < greatest(c.max_tasks - c.remaining, 1)" -}}
 {{- $soon := "interval '50 ms' + interval '200 ms' * random()" -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
 -- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
@@ -54,7 +55,7 @@ begin
 		end if;
 
 		-- 1. Decide whether the peers poll instead of being notified. If so, only their first queue has a turn.
-		if w.polling or p_routine is not true and (v_paces is not null or c.poll_state = 'waiting' and random() < {{ $sampled }}) then
+		if w.polling or p_routine is not true and (v_paces is not null or c.poll_state = 'waiting' and {{ $sampled }}) then
 			if {{ template "is paced" }} and v_first_queue is not null then -- the earlier queues are full for these peers
 				v_first_queue := null;
 				v_watch := pgqueue._watch_of(v_watches, c.peer_key);
