@@ -1,5 +1,5 @@
-{{- /* Whether a woken poll tests the notification lock, while none has found it busy. A test reads the server's lock table, so there is one
-for eight tasks. Counting polls would not do: they become rare as the lock gets busier, because some of them wait for it. */ -}}
+{{- /* Whether a woken poll tests the notification lock, while none has found it busy. A test reads the server's lock table, so its chance
+is 1/8 for each claimed task. A fixed chance would notice late: polls become rare as the lock gets busier, as some wait for it. */ -}}
 {{- $sampled := "8 * random() < greatest(c.max_tasks - c.remaining, 1)" -}}
 {{- $soon := "interval '50 ms' + interval '200 ms' * random()" -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
