@@ -78,6 +78,63 @@ func TestL45_FewCommitsNotify(t *testing.T) {
 	}
 }
 
+// L45: polling would delay the next batch, so the workers that one batch fills must not take each other for slow commits.
+func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	server, admin := StartOwnServer(t, map[string]string{"synchronous_standby_names": "absent", "synchronous_commit": "local"})
+	// Each worker has a queue of its own, with an idle peer to notify, and enough tasks that its next poll tests the lock.
+	poll := func(worker string, slots int) string {
+		return fmt.Sprintf("select pgqueue.poll(id, %d, '1 minute') from pgqueue.lease where worker = '%s'", slots, worker)
+	}
+	for _, name := range []string{"first", "second", "observer"} {
+		for _, worker := range []string{"peer of " + name, name} {
+			Exec(t, admin, "select pgqueue.open_lease($1, '1 hour', array[$2])", worker, name)
+			Exec(t, admin, poll(worker, 10))
+		}
+		Exec(t, admin, "select pgqueue.enqueue('job', queue => $1) from generate_series(1, 8)", name)
+	}
+
+	var commits sync.WaitGroup
+	commit := func(sql string, atTheLock int) {
+		conn := ConnectPlain(t, server.URL)
+		commits.Go(func() {
+			if _, err := conn.Exec(t.Context(), sql); err != nil {
+				t.Error(err)
+			}
+		})
+		Eventually(t, func() bool {
+			return Value[int](t, admin, "select count(*) from pg_locks where classid = 'pg_database'::regclass and objid = 0") == atTheLock
+		}, func() string { return "it has not notified: " + sql })
+	}
+	const holdLock = "set local synchronous_commit = on; " // it waits for the standby
+	release := func() {
+		Eventually(t, func() bool {
+			return Value[bool](t, admin, "select count(pg_cancel_backend(pid)) > 0 from pg_stat_activity where wait_event = 'SyncRep'")
+		}, func() string { return "no commit waits for the standby" })
+		commits.Wait()
+	}
+	noticed := func() bool {
+		Exec(t, admin, "begin; "+poll("observer", 10))
+		defer Exec(t, admin, "rollback")
+		return Value[bool](t, admin, "select paces is not null from pgqueue.queue where name = 'observer'")
+	}
+
+	commit(holdLock+poll("first", 1), 1)
+	if noticed() {
+		t.Error("a worker that fills up counts as a slow commit")
+	}
+	commit(poll("second", 1), 2)
+	Eventually(t, noticed, func() string { return "a worker that keeps waiting for the lock does not count" })
+	release()
+
+	commit(holdLock+"select pgqueue.enqueue('job', queue => 'first')", 1)
+	if !noticed() {
+		t.Error("an enqueue does not count")
+	}
+	release()
+}
+
 // notificationsUntil counts the listener's notifications before the first one on the channel.
 func notificationsUntil(t *testing.T, listener *pgx.Conn, channel string) int {
 	t.Helper()
