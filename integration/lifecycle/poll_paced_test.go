@@ -109,10 +109,29 @@ func TestL45_PollOfManyTasksNoticesSlowCommits(t *testing.T) {
 		for range 8 {
 			f.add()
 		}
-		f.wantPolling("eight tasks have notified", f.poll("a", 10, 8))
+		f.wantPolling("eight tasks have notified, and are late", f.poll("a", 10, 8))
 		if !f.isPaced() {
 			t.Error("notifications stay on")
 		}
+	}
+}
+
+// The test of the lock reads the server's whole lock table, which delays the tasks if that is large.
+func TestL45_PollOfAPromptBatchRarelyTestsTheLock(t *testing.T) {
+	t.Parallel()
+	const polls = 32
+	f := newFleet(t, "a")
+	f.clock.SlowCommits(t, 1)
+	Exec(t, f.Pool, "select pgqueue.enqueue('a', namespace => $1) from generate_series(1, 8)", f.NS)
+	conn, tested := f.DB.Conn(t), 0
+	for range polls {
+		Exec(t, conn, "begin")
+		Exec(t, conn, "select pgqueue.poll($1, 10, '6 s', namespace => $2)", f.leases["a"], f.NS)
+		tested += Value[int](t, conn, "select count(paces) from pgqueue.queue where namespace = $1", f.NS)
+		Exec(t, conn, "rollback")
+	}
+	if tested > polls*3/4 {
+		t.Errorf("%d of %d polls tested the lock, want about one in eight", tested, polls)
 	}
 }
 

@@ -83,7 +83,7 @@ func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	server, admin := StartOwnServer(t, map[string]string{"synchronous_standby_names": "absent", "synchronous_commit": "local"})
-	// Each worker has a queue of its own, with an idle peer to notify, and enough tasks that its next poll tests the lock.
+	// Each worker has a queue of its own, with an idle peer to notify, and enough late tasks that its next poll tests the lock.
 	poll := func(worker string, slots int) string {
 		return fmt.Sprintf("select pgqueue.poll(id, %d, '1 minute') from pgqueue.lease where worker = '%s'", slots, worker)
 	}
@@ -94,6 +94,9 @@ func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
 		}
 		Exec(t, admin, "select pgqueue.enqueue('job', queue => $1) from generate_series(1, 8)", name)
 	}
+	Eventually(t, func() bool {
+		return Value[bool](t, admin, "select max(run_after) < now() - interval '50 ms' from pgqueue.task")
+	}, func() string { return "the tasks are not late" })
 
 	var commits sync.WaitGroup
 	commit := func(sql string, atTheLock int) {

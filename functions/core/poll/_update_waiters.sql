@@ -1,6 +1,6 @@
 {{- /* Whether a woken poll tests the notification lock, while none has found it busy. A test reads the server's lock table, so its chance
-is 1/8. That is for each claimed task: polls become rare as the lock gets busier, because some wait for it. */ -}}
-{{- $sampled := "8 * random() < greatest(c.max_tasks - c.remaining, 1)" -}}
+is 1/8. That is for each claimed task if they are late: polls become rare as the lock gets busier, because some wait for it. */ -}}
+{{- $sampled := "8 * random() < (case when c.tasks[1].run_after <= c.now - interval '50 ms' then cardinality(c.tasks) else 1 end)" -}}
 {{- $soon := "interval '50 ms' + interval '200 ms' * random()" -}}
 -- Brings the waiters of a lease's queues, and its own poll_state, up to date after the claim p_claim (see README.md). It writes only what
 -- has changed, and skips rows that are locked. p_state: the new poll_state. p_wait_for and p_routine: as in poll.
