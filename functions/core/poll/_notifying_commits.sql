@@ -10,6 +10,8 @@ returns integer
 language plpgsql
 volatile
 as $$
+declare
+	v_long_ago constant timestamptz := pgqueue._now() - {{ $longWait }};
 begin
 	if not has_function_privilege('pg_lock_status()'::regprocedure, 'execute') then
 		return 0;
@@ -18,6 +20,6 @@ begin
 		select from pg_lock_status() l
 		where l.objid = 0 and l.classid = 'pg_database'::regclass or l.relation = 'pgqueue.lease'::regclass and l.mode = 'RowExclusiveLock'
 		group by l.pid
-		having every(l.relation is null) or bool_or(l.relation is null and l.waitstart < clock_timestamp() - {{ $longWait }})) s);
+		having every(l.relation is null) or bool_or(l.relation is null and l.waitstart < v_long_ago)) s);
 end
 $$;
