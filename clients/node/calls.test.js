@@ -185,3 +185,19 @@ test('tasks of 30 ms are prefetched in numbers that make the cost of a claim neg
     assert.ok(Math.max(...held) >= 15, String(held));
   });
 });
+
+// Otherwise list_locked could report all tasks of a batch, which would then be written one by one.
+test('a call that fails for a lock has released its own locks when it rejects', async (t) => {
+  const db = new Database(resolveConfig({ url: directUrl, queues: ['default'] }));
+  t.after(() => db.close());
+  // PostgreSQL sends the error before it rolls back, and the tables make that take a while.
+  const failing = `do $$ begin
+    perform pg_advisory_xact_lock(55);
+    for i in 1..500 loop execute format('create temporary table t%s (i int)', i); end loop;
+    raise lock_not_available;
+  end $$`;
+  for (let round = 0; round < 3; round++) {
+    await assert.rejects(db.query(failing), { code: '55P03' });
+    assert.deepEqual(await rows('select pg_try_advisory_xact_lock(55)'), [[true]]);
+  }
+});
