@@ -52,7 +52,8 @@ insert into reason (calls, things, kind, why) values
 		'Searches the schedules for those of an owner, or locks the types if `on_failure` changes. Both are rare'),
 	('adopt_pending|share_keys|scope_warning|expand_id|preview_prune', '.', 'needed',
 		'Searches by a type, resource key, end of an ID or age that has no index, which every task would pay for'),
-	('find_tasks', '.', 'capped', 'Stops at `time_limit`, and returns a cursor. Its pages therefore vary between runs'),
+	('find_tasks', '.', 'needed',
+		'The whole search. It scans the pending tasks by ID for a filter that has no index, or if the index of a state has over 10,000 tasks (Q55)'),
 	('diagnose|explain_key|count_startable|list_queues|list_unhandled|list_stuck_handlers', '.', 'capped',
 		'Reads samples of a limited size. `diagnose` takes one for each queue, type and lease');
 
@@ -68,6 +69,25 @@ create view grown as
 select r.*, (select min(w.position) from reason w where r.function ~ ('^(' || w.calls || ')$') and r.thing ~ w.things) as reason
 from result r
 where r.tenfold > 1.5 * r.usual + 20;
+
+-- Why a call may cost more before a vacuum than after it, in the same form.
+create table age_reason (position serial, calls text, things text, why text);
+insert into age_reason (calls, things, why) values
+	('maintain', 'tasks|windows', 'Must leave nothing behind, so it passes the index entries of all pruned rows'),
+	('count_states|find_tasks|metrics|list_.*', 'backlog',
+		'Passes the tasks that have ended since the last vacuum, which are at most 2% of the backlog');
+
+create view age_result as
+select a.position, a.name as thing, a.kept, c.function, s.call, s.pages as aged, v.pages as vacuumed
+from aging a
+join age_sample s on s.thing = a.name and s.size = 1
+join age_sample v on v.thing = a.name and v.size = 2 and v.call = s.call
+join scenario.call c on c.name = s.call;
+
+create view slowed as
+select r.*, (select min(w.position) from age_reason w where r.function ~ ('^(' || w.calls || ')$') and r.thing ~ w.things) as reason
+from age_result r
+where r.aged > 1.5 * r.vacuumed + 20;
 
 select format($$# How the cost of each call grows
 
@@ -85,9 +105,10 @@ $$, count(distinct call), count(distinct function), current_setting('server_vers
 from result;
 
 \set frequent '{enqueue_1,poll_idle,claim_1,complete_1,renew_lease_1,wake_step_1,archive_step_1,prune_step_1,list_causes_all,diagnose_1}'
-select '| Thing | Usual | ' || string_agg('`' || c.function || '`', ' | ' order by f.place) || E' |\n| --- |' || repeat(' ---: |', count(*)::integer + 1)
+select string_agg('`' || c.function || '`', ' | ' order by f.place) || E' |\n| --- |' || repeat(' ---: |', count(*)::integer + 1) as heads
 from unnest(:'frequent'::text[]) with ordinality f (call, place)
-join scenario.call c on c.name = f.call;
+join scenario.call c on c.name = f.call \gset
+select '| Thing | Usual | ' || :'heads';
 
 select format('| %s | %s | %s |', r.thing, r.size,
 	string_agg(format(case when g.call is null then '%s, %s' else '**%s, %s**' end, r.usual, r.tenfold), ' | ' order by f.place))
@@ -96,6 +117,34 @@ join unnest(:'frequent'::text[]) with ordinality f (call, place) on f.call = r.c
 left join grown g on g.thing = r.thing and g.call = r.call
 group by r.position, r.thing, r.size
 order by r.position;
+
+select $$
+## Between two vacuums
+
+Here maintenance has removed 95% of the rows that would start an autovacuum of the table. Each cell has the pages after a vacuum and
+before it. Once in five minutes, `prune_step` passes the index entries of all pruned rows, as `maintain` always does.
+
+| Thing | Kept | $$ || :'heads';
+
+select format('| %s | %s | %s |', r.thing, r.kept,
+	string_agg(format(case when g.call is null then '%s, %s' else '**%s, %s**' end, r.vacuumed, r.aged), ' | ' order by f.place))
+from age_result r
+join unnest(:'frequent'::text[]) with ordinality f (call, place) on f.call = r.call
+left join slowed g on g.thing = r.thing and g.call = r.call
+group by r.position, r.thing, r.kept
+order by r.position;
+
+select $$
+The calls of scrapes, cron jobs and searches are measured too. These cost over 1.5 times as many pages before the vacuum, plus 20:
+
+| Call | Thing | Pages | Reason |
+| --- | --- | ---: | --- |$$;
+
+select distinct on (g.function, g.position)
+	format('| `%s` | %s | %s, %s | %s |', g.function, g.thing, g.vacuumed, g.aged, coalesce(w.why, '**None**'))
+from slowed g
+left join age_reason w on w.position = g.reason
+order by g.function, g.position, g.aged desc;
 
 select $$
 ## Calls that grow

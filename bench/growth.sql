@@ -88,6 +88,7 @@ insert into thing (name, usual, fill) values
 insert into scenario.call values
 	('metrics', 'metrics', 'select from pgqueue.metrics', false),
 	('counters', 'counters', 'select from pgqueue.counters', false),
+	('list_counters_scrape', 'list_counters', 'select pgqueue.list_counters(include_pending => false)', false),
 	('claim_any', 'claim', $$select pgqueue.claim('{lease}', '{*}', 5)$$, false),
 	('claim_other_types', 'claim', $$select pgqueue.claim('{picky}', '{shared}', 5)$$, false),
 	('poll_idle', 'poll', $$select pgqueue.poll('{picky}', 5, '6 s')$$, false),
@@ -107,6 +108,8 @@ where function in ('prune', 'maintain');
 -- A task that has a copy cannot be replaced, and one of the things is copies of {ready}.
 update scenario.call set statement = $$select pgqueue.replace_originals('[{"task_name": "t", "origin": {"id": "{failed}"}}]')$$
 where function = 'replace_originals';
+-- A search counts as a whole, until it has its page or has ended. The other calls with a cursor always fill their page.
+update scenario.call set statement = regexp_replace(statement, '\)$', ', time_limit => ''1 minute'')') where function = 'find_tasks';
 -- These work on the catalog, or exist to read every row.
 delete from scenario.call where function ~ 'grant|^distribute$|^check_invariants$|^recount_tasks$';
 
@@ -170,6 +173,15 @@ begin
 	end loop;
 end $$;
 
+-- As with a worker running: archiving is not overdue, pruning has its bounds, and claims that find nothing could save a position.
+create procedure settle() language plpgsql as $$
+begin
+	perform set_clock('0.9 seconds');
+	update pgqueue.chore set due_at = pgqueue._now() where name = 'archive';
+	perform pgqueue._renew_prune_bounds('default', pgqueue._now(), true);
+	perform pgqueue.claim(substitute('{picky}')::uuid, '{shared}');
+end $$;
+
 -- Adds the things with the numbers first to last.
 create procedure fill(thing text, first integer, last integer) language plpgsql as $$
 begin
@@ -177,10 +189,7 @@ begin
 	execute format('do %L', format('declare i integer[] := array(select generate_series(%s, %s)); n integer := cardinality(i); ids uuid[];
 		begin %s; end', first, last, (select substitute(t.fill) from thing t where t.name = thing)));
 	commit;
-	-- As with a worker running: archiving is not overdue, and claims that find nothing have had the chance to save a position.
-	perform set_clock('0.9 seconds');
-	update pgqueue.chore set due_at = pgqueue._now() where name = 'archive';
-	perform pgqueue.claim(substitute('{picky}')::uuid, '{shared}');
+	call settle();
 end $$;
 
 create function pages(relations oid[]) returns bigint language sql as $$
@@ -188,8 +197,8 @@ create function pages(relations oid[]) returns bigint language sql as $$
 $$;
 
 -- Runs each call and rolls it back. It records the pages that the call read or wrote in the queue's tables and indexes. The calls that only
--- read come first, and those of maintenance last, because a rollback leaves dead rows.
-create procedure measure(thing text, size integer) language plpgsql as $$
+-- read come first, and those of maintenance last, because a rollback leaves dead rows. calls: their names; null for all.
+create procedure measure(thing text, size integer, calls text[] default null) language plpgsql as $$
 declare
 	relations oid[] := array(select oid from pg_class where relnamespace = 'pgqueue'::regnamespace and relkind in ('r', 'i'));
 	c record;
@@ -200,6 +209,7 @@ begin
 		select s.name, s.tuned, substitute(s.statement) as statement
 		from scenario.call s
 		left join pg_proc p on p.pronamespace = 'pgqueue'::regnamespace and p.proname = s.function
+		where calls is null or s.name = any (calls)
 		order by p.provolatile is not distinct from 'v',
 			array_position('{close_lease,pause_tasks,reap_lost,release_stale,archive_step,wake_step,prune_step,run_job,drain_step,prune,maintain}',
 				s.function) nulls first, s.name

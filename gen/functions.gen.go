@@ -4335,7 +4335,7 @@ type FindTasksParams struct {
 // Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or
 // time_limit and then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending
 // tasks, unsuccessful tasks or an active key do not scan the history, unless the key has over 20,000 tasks there. A search for
-// DUE alone also skips the other pending tasks, unless over 10,000 in the selected queues are due.
+// DUE, RUNNING, RETRYING or BLOCKED tasks also skips a backlog of other pending tasks, within the limits of guarantee Q55.
 //
 // statuses: for example {FAILED,LOST}; default all. DUE selects the READY tasks whose start time has come and that are not
 // blocked. RETRYING, SCHEDULED and BLOCKED select READY tasks as count_waiting does, and HALTING the tasks that halt their
@@ -5076,17 +5076,21 @@ func ListCopies(ctx context.Context, db DB, p ListCopiesParams) ([]CopyLink, err
 // ListCountersParams are the arguments of pgqueue.list_counters, which [ListCounters] describes. Nil fields are omitted, so the
 // function's defaults apply.
 type ListCountersParams struct {
-	Namespace *string
+	Namespace      *string
+	IncludePending *bool
 }
 
 // ListCounters calls pgqueue.list_counters.
 //
 // Returns the rows of the view counters, and a row of zeros for each declared or pending task type that has none yet.
-// Prometheus needs that zero to see a counter's first increase. It reads pending tasks, but no archived ones. namespace:
-// default all.
+// Prometheus needs that zero to see a counter's first increase. It reads no archived tasks.
+//
+// namespace: default all. include_pending: whether to read every pending task for its type; default true. An exporter that
+// reads the view metrics_with_types has those types already.
 func ListCounters(ctx context.Context, db DB, p ListCountersParams) ([]Counters, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "include_pending", "boolean", p.IncludePending)
 	return many(ctx, db, countersColumns, "pgqueue.list_counters", &a, countersTargets)
 }
 
@@ -5399,8 +5403,8 @@ type ListScopesParams struct {
 
 // ListScopes calls pgqueue.list_scopes.
 //
-// Lists declared resource keys and classes, and keys that block tasks, most blocked tasks first. Considers up to 1000 declared
-// keys and 10,000 blocking keys.
+// Lists the resource keys and classes that have a limit or are closed, and keys that block tasks, most blocked tasks first.
+// Considers up to 1000 limited or closed keys and 10,000 blocking keys.
 //
 // max_scopes: 1 to 1000, default 100. namespace: default 'default'.
 //

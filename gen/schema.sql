@@ -1343,6 +1343,28 @@ create table pgqueue.metrics ( -- view
 	expired_leases bigint
 );
 
+-- The view metrics with one more column, so that an exporter reads the pending tasks only once; see list_counters.
+create table pgqueue.metrics_with_types ( -- view
+	namespace text,
+	queue text,
+	ready_tasks bigint,
+	kept_back_tasks bigint,
+	scheduled_tasks bigint,
+	running_tasks bigint,
+	successful_tasks bigint,
+	failed_tasks bigint,
+	lost_tasks bigint,
+	discarded_tasks bigint,
+	settled_last_minute bigint,
+	failed_last_minute bigint,
+	oldest_ready_seconds double precision,
+	paused integer,
+	workers bigint,
+	expired_leases bigint,
+	-- The types of the queue's tasks that are pending or not yet archived.
+	task_names text[]
+);
+
 -- A read-only view of tasks.
 create table pgqueue.task_view ( -- view
 	-- The namespace.
@@ -1955,8 +1977,8 @@ create function pgqueue.fail_many(
 
 -- Searches for tasks, newest first, and returns their IDs; use list_tasks for details. A call stops early at max_tasks or time_limit and
 -- then sets next_id, so a page can be short or empty. Continue until next_id is null. Searches for pending tasks, unsuccessful tasks or an
--- active key do not scan the history, unless the key has over 20,000 tasks there. A search for DUE alone also skips the other pending
--- tasks, unless over 10,000 in the selected queues are due.
+-- active key do not scan the history, unless the key has over 20,000 tasks there. A search for DUE, RUNNING, RETRYING or BLOCKED tasks also
+-- skips a backlog of other pending tasks, within the limits of guarantee Q55.
 create function pgqueue.find_tasks(
 	statuses text[] default null,
 	task_name text default null,
@@ -2160,8 +2182,8 @@ create function pgqueue.list_children(
 create function pgqueue.list_copies(task_id uuid, namespace text default null) returns setof pgqueue.copy_link;
 
 -- Returns the rows of the view counters, and a row of zeros for each declared or pending task type that has none yet. Prometheus needs that
--- zero to see a counter's first increase. It reads pending tasks, but no archived ones. namespace: default all.
-create function pgqueue.list_counters(namespace text default null) returns setof pgqueue.counters;
+-- zero to see a counter's first increase. It reads no archived tasks.
+create function pgqueue.list_counters(namespace text default null, include_pending boolean default null) returns setof pgqueue.counters;
 
 -- Lists what has been declared, removed or ended with a release number, by kind and name. namespace: default 'default'.
 create function pgqueue.list_declarations(namespace text default null) returns setof pgqueue.declaration_state;
@@ -2243,8 +2265,8 @@ create function pgqueue.list_retryable(task_ids uuid[], namespace text default n
 -- Lists a namespace's schedules by name, with the next run time and the result of the last run. namespace: default 'default'.
 create function pgqueue.list_schedules(namespace text default null) returns setof pgqueue.schedule_state;
 
--- Lists declared resource keys and classes, and keys that block tasks, most blocked tasks first. Considers up to 1000 declared keys and
--- 10,000 blocking keys.
+-- Lists the resource keys and classes that have a limit or are closed, and keys that block tasks, most blocked tasks first. Considers up to
+-- 1000 limited or closed keys and 10,000 blocking keys.
 create function pgqueue.list_scopes(max_scopes integer default null, namespace text default null) returns setof pgqueue.scope_state;
 
 -- Returns the positions of those of the tasks that are pending in a sequence or halt it, sorted by sequence key and then in the order in

@@ -24,3 +24,19 @@ func ReadMetrics(ctx context.Context, db DB) ([]Metrics, error) {
 	}
 	return pgx.CollectRows(rows, pgx.RowToStructByName[Metrics])
 }
+
+// MetricsWithTypes is a row of the view pgqueue.metrics_with_types.
+type MetricsWithTypes struct {
+	Metrics
+	// TaskNames are the types of the queue's tasks that are pending or not yet archived.
+	TaskNames []string
+}
+
+// ReadMetricsWithTypes reads the view pgqueue.metrics_with_types, which covers all namespaces.
+func ReadMetricsWithTypes(ctx context.Context, db DB) ([]MetricsWithTypes, error) {
+	rows, err := db.Query(ctx, "select * from pgqueue.metrics_with_types")
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, pgx.RowToStructByName[MetricsWithTypes])
+}

@@ -34,8 +34,8 @@ func TestM1_JobsAfterTheClockIsSetBack(t *testing.T) {
 		t.Errorf("wake_step asks for a pause of %v", next)
 	}
 	q.starts(ids...)
-	if ran := Value[string](t, q.Pool, `select string_agg(name, ' ' order by name) from pgqueue.chore
-		where namespace = $1::text and due_at < $2::timestamptz`, q.NS, Noon); ran != "archive audit prune wake" {
+	if ran := Value[string](t, q.Pool, `select string_agg(name, ', ' order by name) from pgqueue.chore
+		where namespace = $1::text and due_at < $2::timestamptz`, q.NS, Noon); ran != "archive, audit, prune, prune bounds, wake" {
 		t.Errorf("the jobs that ran are %q", ran)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/http"
 	"time"
@@ -23,7 +22,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/singleflight"
 
-	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
@@ -95,21 +93,11 @@ func (c *collector) read() ([]prometheus.Metric, error) {
 		return nil, err
 	}
 	var all []prometheus.Metric
-	var errs []error
+	rows, err := readScrape(ctx, db)
+	errs := []error{err}
 	for _, s := range sources {
-		var metrics []prometheus.Metric
-		err := db.Do(ctx, conn.Statement, func(db gen.DB) (err error) {
-			metrics, err = s.read(ctx, db)
-			return err
-		})
-		if err == nil {
-			all = append(all, metrics...)
-			continue
-		}
-		errs = append(errs, fmt.Errorf("%s: %w", s.name, err))
-		if ctx.Err() != nil {
-			break
-		}
+		metrics, err := s.metrics(rows)
+		all, errs = append(all, metrics...), append(errs, err)
 	}
 	return all, errors.Join(errs...)
 }

@@ -1,28 +1,20 @@
 package pgqueueprom
 
-import (
-	"context"
+import "github.com/prometheus/client_golang/prometheus"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/pgqueue/pgqueue/gen"
-)
-
-// sources are read in this order, under one timeout. The sources whose cost grows with the backlog come last, so that the cheap ones have
-// been read even if the scrape times out.
 var sources = []source{
-	newSource("startable tasks", readStartable, []string{"namespace", "queue"},
+	newSource(func(s *scrape) []startable { return s.startable }, []string{"namespace", "queue"},
 		func(r startable) []string { return []string{r.namespace, r.queue} },
 		gauge("startable_tasks", "Tasks that workers could start now, up to 1000", func(r startable) int64 { return r.tasks })),
 
-	newSource("stuck handlers", readStuck, nil, func(int64) []string { return nil },
+	newSource(func(s *scrape) []int64 { return s.stuck }, nil, func(int64) []string { return nil },
 		gauge("stuck_handlers", "Tasks still running after their timeout or cancellation", func(n int64) int64 { return n })),
 
-	newSource("diagnose", readFindings, []string{"check_name", "severity"},
+	newSource(func(s *scrape) []findings { return s.findings }, []string{"check_name", "severity"},
 		func(r findings) []string { return []string{r.check, string(r.severity)} },
 		gauge("diagnose_findings", "Findings of pgqueue.diagnose, by check and severity", func(r findings) int64 { return r.count })),
 
-	newSource("queues", gen.ReadMetrics, []string{"namespace", "queue"},
+	newSource(func(s *scrape) []queue { return s.queues }, []string{"namespace", "queue"},
 		func(r queue) []string { return []string{r.Namespace, r.Queue} },
 		gauge("ready_tasks", "READY tasks that are due", func(r queue) int64 { return r.ReadyTasks }),
 		gauge("kept_back_tasks", "Due tasks that wait for a resource key", func(r queue) int64 { return r.KeptBackTasks }),
@@ -39,7 +31,7 @@ var sources = []source{
 		gauge("workers", "Live workers in the namespace", func(r queue) int64 { return r.Workers }),
 		gauge("expired_leases", "Expired leases in the namespace that have not been reclaimed", func(r queue) int64 { return r.ExpiredLeases })),
 
-	newSource("counters", readCounters, []string{"namespace", "queue", "task_name"},
+	newSource(func(s *scrape) []counters { return s.counters }, []string{"namespace", "queue", "task_name"},
 		func(r counters) []string { return []string{*r.Namespace, *r.Queue, *r.TaskName} },
 		counter("tasks_successful_total", "Tasks that finished as SUCCESSFUL", func(r counters) int64 { return *r.SuccessfulTotal }),
 		counter("tasks_failed_total", "Tasks that finished as FAILED", func(r counters) int64 { return *r.FailedTotal }),
@@ -51,74 +43,10 @@ var sources = []source{
 		counter("tasks_ran_seconds_total", "Run time of the last attempts", func(r counters) float64 { return *r.RanSecondsTotal })),
 }
 
-type (
-	queue    = gen.Metrics
-	counters = gen.Counters // its fields are pointers, but never nil: list_counters returns no nulls
-
-	startable struct {
-		namespace, queue string
-		tasks            int64
-	}
-	findings struct {
-		check    string
-		severity gen.Severity
-		count    int64
-	}
-)
-
-func readStartable(ctx context.Context, db gen.DB) ([]startable, error) {
-	namespaces, err := gen.ListNamespaces(ctx, db)
-	if err != nil {
-		return nil, err
-	}
-	var rows []startable
-	for _, namespace := range namespaces {
-		queues, err := gen.ListQueues(ctx, db, gen.ListQueuesParams{Namespace: &namespace})
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range queues {
-			tasks, err := gen.CountStartable(ctx, db, gen.CountStartableParams{Queues: []string{name}, Namespace: &namespace})
-			if err != nil {
-				return nil, err
-			}
-			rows = append(rows, startable{namespace, name, tasks})
-		}
-	}
-	return rows, nil
-}
-
-func readStuck(ctx context.Context, db gen.DB) ([]int64, error) {
-	handlers, err := gen.ListStuckHandlers(ctx, db, gen.ListStuckHandlersParams{})
-	return []int64{int64(len(handlers))}, err
-}
-
-func readFindings(ctx context.Context, db gen.DB) ([]findings, error) {
-	found, err := gen.Diagnose(ctx, db, gen.DiagnoseParams{})
-	if err != nil {
-		return nil, err
-	}
-	counts := make(map[findings]int64)
-	for _, f := range found {
-		counts[findings{check: f.CheckName, severity: f.Severity}]++
-	}
-	var rows []findings
-	for row, count := range counts {
-		row.count = count
-		rows = append(rows, row)
-	}
-	return rows, nil
-}
-
-func readCounters(ctx context.Context, db gen.DB) ([]counters, error) {
-	return gen.ListCounters(ctx, db, gen.ListCountersParams{})
-}
-
 // source is a group of metrics that are read together, and so are present or missing together.
 type source struct {
-	name  string
-	descs []*prometheus.Desc
-	read  func(context.Context, gen.DB) ([]prometheus.Metric, error)
+	descs   []*prometheus.Desc
+	metrics func(*scrape) ([]prometheus.Metric, error)
 }
 
 // column is a metric with one sample for each row of a source.
@@ -138,18 +66,15 @@ func counter[Row any, N int64 | float64](name, help string, value func(Row) N) c
 	return c
 }
 
-func newSource[Row any](name string, query func(context.Context, gen.DB) ([]Row, error), labels []string, labelValues func(Row) []string,
+func newSource[Row any](rowsOf func(*scrape) []Row, labels []string, labelValues func(Row) []string,
 	columns ...column[Row],
 ) source {
 	var descs []*prometheus.Desc
 	for _, c := range columns {
 		descs = append(descs, prometheus.NewDesc("pgqueue_"+c.name, c.help, labels, nil))
 	}
-	return source{name, descs, func(ctx context.Context, db gen.DB) ([]prometheus.Metric, error) {
-		rows, err := query(ctx, db)
-		if err != nil {
-			return nil, err
-		}
+	return source{descs, func(s *scrape) ([]prometheus.Metric, error) {
+		rows := rowsOf(s)
 		metrics := make([]prometheus.Metric, 0, len(rows)*len(columns))
 		for _, row := range rows {
 			values := labelValues(row)

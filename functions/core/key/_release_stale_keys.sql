@@ -1,6 +1,6 @@
 -- The part of release_stale for active keys. Examines p_max of them, deletes the rows of those whose holder is settled or deleted, and
--- returns their number. It skips locked rows.
-create or replace function pgqueue._release_stale_keys(p_namespace text, p_max integer)
+-- returns their number. It skips locked rows. p_isolate: see _run_batch.
+create or replace function pgqueue._release_stale_keys(p_namespace text, p_max integer, p_isolate boolean)
 returns bigint
 language plpgsql
 volatile
@@ -40,7 +40,7 @@ begin
 		limit 1
 		for update skip locked
 	) l;
-	-- This calls _delete_stale_keys, and leaves out any row for which that fails.
-	return (pgqueue._run_batch(p_namespace, 'delete keys', v_ctids::text[], null)).changed;
+	-- This calls _delete_stale_keys.
+	return (pgqueue._run_batch(p_namespace, 'delete keys', v_ctids::text[], null, p_isolate => p_isolate)).changed;
 end
 $$;

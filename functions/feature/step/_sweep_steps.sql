@@ -3,13 +3,14 @@
 -- that arrived while the task was being suspended. If a listed task has been deleted, the function deletes its steps and signals. Running
 -- and locked tasks are left for a later call.
 -- A substitute skips deleted tasks, because without a task row to lock, it and the stalled session could process the same task.
-create or replace function pgqueue._sweep_steps(p_sweep pgqueue._sweep, p_time_limit interval)
+-- p_isolate: see _run_batch.
+create or replace function pgqueue._sweep_steps(p_sweep pgqueue._sweep, p_time_limit interval, p_isolate boolean default false)
 returns pgqueue._sweep
 language plpgsql
 volatile
 as $$
 declare
-	s alias for p_sweep;
+	s pgqueue._sweep := p_sweep;
 	v_namespace constant text := s.namespace;
 	v_now constant timestamptz := s.now;
 	v_skipped constant bigint := pgqueue._failure_offset(v_namespace, 'step checks');
@@ -47,12 +48,12 @@ begin
 	if v_checks is null and v_skipped = 0 then
 		return s;
 	end if;
-	v_batch := pgqueue._run_slices(v_namespace, 'resume', v_ready::text[], v_now, p_time_limit);
+	v_batch := pgqueue._run_slices(v_namespace, 'resume', v_ready::text[], v_now, p_time_limit, p_isolate => p_isolate);
 	if v_batch.woken is not null then -- the batch had a READY task
 		s.woken := s.woken || v_batch.woken;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
-	v_cleanup := pgqueue._run_slices(v_namespace, 'delete steps', v_deleted::text[], v_now, p_time_limit);
+	v_cleanup := pgqueue._run_slices(v_namespace, 'delete steps', v_deleted::text[], v_now, p_time_limit, p_isolate => p_isolate);
 	v_failed := (v_batch.failed || v_cleanup.failed)::uuid[];
 	v_left := v_failed || v_ready[v_batch.done + 1:] || v_deleted[v_cleanup.done + 1:];
 	v_full := v_full or v_batch.unfinished or v_cleanup.unfinished;
@@ -62,5 +63,10 @@ begin
 	v_full := pgqueue._save_failure_offset(v_namespace, 'step checks', v_skipped, v_full, cardinality(v_failed));
 	s.unfinished := s.unfinished or v_full;
 	return s;
+exception when {{ template "bad row" }} then
+	if p_isolate then
+		raise;
+	end if;
+	return pgqueue._sweep_steps(p_sweep, p_time_limit, true);
 end
 $$;

@@ -34,7 +34,7 @@ values
 	('old_snapshots', 'DATABASE', 'No old transaction keeps vacuum from removing dead rows.'),
 	('dead_rows', 'DATABASE', 'Autovacuum keeps up with the dead rows.'),
 	('bloat', 'DATABASE', 'No table or index is bloated.'),
-	('wraparound', 'DATABASE', 'No table is close to a forced vacuum.'),
+	('wraparound', 'DATABASE', 'No table needs a manual vacuum to prevent wraparound.'),
 	('notify_queue', 'DATABASE', 'The server''s notification queue is nearly empty.'),
 	('settings', 'DATABASE', 'Autovacuum and statistics are on.'),
 	('upgrade', 'DATABASE', null),

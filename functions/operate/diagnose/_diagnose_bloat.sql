@@ -1,5 +1,8 @@
 -- Reports tables and indexes that are at least three times as large as their rows need, and waste at least 100 MB. The needed size is an
 -- estimate: the average column widths from ANALYZE, plus 40 bytes of overhead per row. Partial indexes are assumed to hold every row.
+-- Two kinds of free space are normal, and count as needed:
+-- - What a fillfactor reserves.
+-- - A page of the history's primary key for each unsuccessful task, which outlasts the successful tasks on that page.
 create or replace function pgqueue._diagnose_bloat()
 returns setof pgqueue.finding
 language sql
@@ -16,7 +19,7 @@ select 'bloat', 'WARNING'::pgqueue.severity, null::text,
 	end
 from (
 	select c.relkind, c.relname, pg_relation_size(c.oid) as size,
-		(greatest(t.reltuples, pg_stat_get_live_tuples(t.oid)) * (40 + w.width))::bigint as needed
+		(greatest(t.reltuples, pg_stat_get_live_tuples(t.oid)) * (40 + w.width) * 100 / o.fillfactor + k.bytes)::bigint as needed
 	from pg_class c
 	left join pg_index i on i.indexrelid = c.oid
 	join pg_class t on t.oid = coalesce(i.indrelid, c.oid)
@@ -26,6 +29,14 @@ from (
 		join pg_attribute a on a.attrelid = t.oid and a.attname = s.attname
 		where s.schemaname = 'pgqueue' and s.tablename = t.relname and (i.indkey is null or a.attnum = any (i.indkey))
 	) w
+	cross join lateral (
+		select coalesce(max(p.option_value)::float8, 100) as fillfactor
+		from pg_options_to_table(c.reloptions) p where p.option_name = 'fillfactor'
+	) o
+	cross join lateral (
+		select greatest(max(f.reltuples), 0) * current_setting('block_size')::bigint as bytes
+		from pg_class f where c.relname = 'task_history_pkey' and f.relnamespace = c.relnamespace and f.relname = 'task_history_failed_idx'
+	) k
 	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'i') and c.relpages >= 100
 ) r
 where r.size >= 3 * r.needed and r.size - r.needed >= 100 * 1024 * 1024

@@ -7,7 +7,10 @@ stable
 as $$
 declare
 	v_before uuid := pgqueue._prunable_id_bound(p_namespace, p_now - interval '1 day', p_retention, null);
-	v_overdue interval := (select max(k.cutoff - k.oldest) from pgqueue._prunable_kinds(p_namespace, p_now, array[p_retention]) k);
+	v_bounds constant jsonb := pgqueue._prune_bounds(p_namespace, p_now);
+	v_overdue interval := (
+		select max(k.cutoff - k.oldest) from pgqueue._prunable_kinds(p_namespace, p_now, array[p_retention], v_bounds) k);
+	v_first_expiry constant timestamptz := pgqueue._first_window_expiry(p_namespace, v_bounds);
 	v_an_hour_ago constant timestamptz := p_now - interval '1 hour';
 	v_old_id constant uuid := pgqueue._min_id_at(v_an_hour_ago);
 	-- Live workers get some time to reclaim the tasks of a dead one.
@@ -65,22 +68,8 @@ begin
 	) + (select count(*) from (select from pgqueue.count_log c where c.namespace = p_namespace and c.id < v_old_id limit 1000) c)
 	union all
 	select 'expired_windows', 'WARNING', p_namespace,
-		format('There are windows that expired %s ago.', pgqueue._format_duration(p_now - w.since)),
+		format('There are windows that expired %s ago.', pgqueue._format_duration(p_now - v_first_expiry)),
 		'`call pgqueue.maintain_all()`. Workers prune automatically. Without them, schedule it, for example with pg_cron.'
-	from (select min(x.expires_at) as since from pgqueue.unique_window x where x.namespace = p_namespace and isfinite(x.expires_at)) w
-	where w.since <= p_now - interval '7 days'
-	union all
-	-- The table unique_lock has a row for each active key. A row is stale if its task has finished or was deleted. unique_lock.key is a
-	-- hash, so the first 10,000 rows in key order are a random sample. Warn if at least 9,000 of them are stale.
-	select 'stale_locks', 'WARNING', p_namespace,
-		format('Of %s sampled active keys, %s belong to finished or deleted tasks.', k.seen, k.stale),
-		'`select pgqueue.release_stale(1000000)`. Workers do this automatically. Without them, schedule pgqueue.maintain(), '
-		'for example with pg_cron.'
-	from (
-		select count(*) as seen, count(*) filter (where h.status is null or h.status not in ('READY', 'RUNNING')) as stale
-		from (select u.task_id from pgqueue.unique_lock u where u.namespace = p_namespace order by u.key limit 10000) u
-		left join lateral (select t.status from pgqueue.task_live t where t.namespace = p_namespace and t.id = u.task_id limit 1) h on true
-	) k
-	where k.stale >= 9000;
+	where v_first_expiry <= p_now - interval '7 days';
 end
 $$;

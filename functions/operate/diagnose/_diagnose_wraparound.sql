@@ -1,6 +1,7 @@
 -- Reports two signs of approaching transaction ID wraparound:
 -- - Any database whose oldest unfrozen transaction ID is at least 1.5 billion transactions old.
--- - Tables of this database whose age has reached 80% of autovacuum_freeze_max_age, the age at which the server forces a vacuum.
+-- - Tables of this database that are near autovacuum_freeze_max_age, the age at which the server forces a vacuum. A large table is reported
+--   at 80% of it, so that it can be vacuumed at a quiet time. Others are reported at 150%, which shows that the forced vacuum is failing.
 --
 -- With default settings, any vacuum freezes a table whose age exceeds 75% of that limit (vacuum_freeze_table_age). A table that reaches 80%
 -- has therefore not been vacuumed since it passed 75%. Shared catalogs are left out of the second check, because they are small and only a
@@ -19,15 +20,19 @@ from pg_database d
 where age(d.datfrozenxid) >= 1500000000
 union all
 select 'wraparound', 'WARNING', null,
-	format('The oldest table of this database is %s transactions old. At %s (autovacuum_freeze_max_age), the server forces a vacuum '
+	format('A table of this database is %s transactions old. At %s (autovacuum_freeze_max_age), the server forces a vacuum '
 		'that does not yield to lock requests. That concerns %s %s of about %s in total, the largest being %s.',
 		max(age(c.relfrozenxid)), s.max_age, count(*), case count(*) when 1 then 'table' else 'tables' end,
 		pg_size_pretty(sum(c.relpages) * current_setting('block_size')::bigint),
 		(array_agg(c.oid::regclass::text order by c.relpages desc, c.oid))[1]),
-	'At a quiet time, run `vacuum (freeze)` as the owner of the database. If this recurs too often, raise autovacuum_freeze_max_age.'
+	case when max(age(c.relfrozenxid)) >= s.max_age * 1.5
+		then 'The forced vacuum is overdue: end old transactions, and look for errors of autovacuum in the server log. ' else '' end
+	|| 'At a quiet time, run `vacuum (freeze)` as the owner of the database. '
+	'If this recurs too often, raise autovacuum_freeze_max_age.'
 from pg_class c
 cross join (select current_setting('autovacuum_freeze_max_age')::bigint) s (max_age)
 where c.relkind in ('r', 'm', 't') and c.relpersistence <> 't' and not c.relisshared and c.relfrozenxid <> '0'
-	and age(c.relfrozenxid) >= s.max_age * 0.8
+	and age(c.relfrozenxid) >= s.max_age
+		* case when c.relpages * current_setting('block_size')::bigint >= pg_size_bytes('10 GB') then 0.8 else 1.5 end
 group by s.max_age
 $$;

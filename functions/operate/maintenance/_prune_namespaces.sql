@@ -20,6 +20,7 @@ declare
 	v_began timestamptz;
 	v_more_to_archive boolean;
 	v_part record;
+	v_stale record;
 begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
@@ -56,6 +57,10 @@ begin
 			unfinished := true;
 		end if;
 	end loop;
-	pruned.locks := pgqueue.release_stale(v_max, p_namespace);
+	for v_namespace in select n from pgqueue._namespaces(p_namespace) n loop
+		v_stale := pgqueue._release_stale(v_namespace, v_max);
+		pruned.locks := pruned.locks + v_stale.keys;
+		unfinished := unfinished or v_stale.unfinished;
+	end loop;
 end
 $$;

@@ -1,6 +1,6 @@
 -- Deletes up to p_max rows of the table rotation that no claim has used for 30 days. Each row is a cursor that records whose turn it is
--- among a queue's fairness keys (see _claim_round_robin).
-create or replace function pgqueue._prune_rotations(p_namespace text, p_max integer)
+-- among a queue's fairness keys (see _claim_round_robin). p_isolate: see _run_batch.
+create or replace function pgqueue._prune_rotations(p_namespace text, p_max integer, p_isolate boolean)
 returns void
 language plpgsql
 volatile
@@ -23,7 +23,7 @@ begin
 		offset v_skipped
 		limit p_max
 		for update skip locked);
-	v_batch := pgqueue._run_batch(p_namespace, 'delete rotations', v_ctids::text[], null);
+	v_batch := pgqueue._run_batch(p_namespace, 'delete rotations', v_ctids::text[], null, p_isolate => p_isolate);
 	perform pgqueue._save_failure_offset(p_namespace, 'delete rotations', v_skipped, cardinality(v_ctids) = p_max,
 		cardinality(v_batch.failed));
 end

@@ -1,11 +1,11 @@
 -- Allows up to p_max archived group members to be pruned, by clearing their kept_for. That column holds the ID of the task that waits for
 -- the member's group (see _delete_archived). The function clears it only if that task, the holder, is no longer pending. A task whose
--- kept_for is its own ID halts a sequence, and stays.
+-- kept_for is its own ID halts a sequence, and stays. Returns whether it has released a task. p_isolate: see _run_batch.
 --
 -- Unless p_exhaustive is true, a call passes at most 1000 holders that have nothing to release, and the next call resumes after them.
 -- The recursive query is a loose index scan, which reads one index entry per holder.
-create or replace function pgqueue._release_kept(p_namespace text, p_max bigint, p_exhaustive boolean)
-returns void
+create or replace function pgqueue._release_kept(p_namespace text, p_max bigint, p_exhaustive boolean, p_isolate boolean)
+returns boolean
 language plpgsql
 as $$
 declare
@@ -19,7 +19,7 @@ declare
 begin
 	perform from pgqueue.task_history t where t.namespace = p_namespace and t.kept_for is not null order by t.kept_for limit 1;
 	if not found then
-		return;
+		return false;
 	end if;
 	v_skipped := pgqueue._failure_offset(p_namespace, 'release kept');
 	if not p_exhaustive then
@@ -58,7 +58,7 @@ begin
 		offset v_skipped
 		limit p_max), (select h.id from holder h where h.passed = v_max_passed)
 	into v_ctids, v_last;
-	v_batch := pgqueue._run_batch(p_namespace, 'release kept', v_ctids::text[], null);
+	v_batch := pgqueue._run_batch(p_namespace, 'release kept', v_ctids::text[], null, p_isolate => p_isolate);
 	perform pgqueue._save_failure_offset(p_namespace, 'release kept', v_skipped, cardinality(v_ctids) = p_max, cardinality(v_batch.failed));
 	if cardinality(v_ctids) < p_max and v_last is distinct from v_after then -- after a full batch, the same holders may have more
 		v_position := v_last::text;
@@ -66,5 +66,6 @@ begin
 			update pgqueue.chore c set position = v_position where c.namespace = p_namespace and c.name = 'kept tasks';
 		end if;
 	end if;
+	return v_batch.changed > 0;
 end
 $$;

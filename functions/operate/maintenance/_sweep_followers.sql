@@ -5,13 +5,14 @@
 -- handles the cases in which that transaction could not see or lock the follower:
 -- - If the predecessor is settled or deleted, the follower is unblocked.
 -- - If the predecessor is READY again, it is discarded as superseded, provided that the follower holds the active key and has not expired.
-create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep, p_time_limit interval)
+-- p_isolate: see _run_batch.
+create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep, p_time_limit interval, p_isolate boolean default false)
 returns pgqueue._sweep
 language plpgsql
 volatile
 as $$
 declare
-	s alias for p_sweep;
+	s pgqueue._sweep := p_sweep;
 	v_namespace constant text := s.namespace;
 	v_now constant timestamptz := s.now;
 	v_settled uuid[];
@@ -43,12 +44,18 @@ begin
 		for no key update skip locked
 	) r on true;
 	if coalesce(v_settled, v_ready) is not null then
-		v_released := pgqueue._run_slices(v_namespace, 'release followers', v_settled::text[], v_now, p_time_limit);
-		v_superseded := pgqueue._run_slices(v_namespace, 'supersede', v_ready::text[], v_now, p_time_limit);
+		v_released := pgqueue._run_slices(v_namespace, 'release followers', v_settled::text[], v_now, p_time_limit,
+			p_isolate => p_isolate);
+		v_superseded := pgqueue._run_slices(v_namespace, 'supersede', v_ready::text[], v_now, p_time_limit, p_isolate => p_isolate);
 		s.woken := s.woken || v_released.woken || v_superseded.woken;
 		s.unfinished := s.unfinished or v_released.unfinished or v_superseded.unfinished;
 		s.next_due := least(s.next_due, {{ template "after a missed wake-up" }});
 	end if;
 	return s;
+exception when {{ template "bad row" }} then
+	if p_isolate then
+		raise;
+	end if;
+	return pgqueue._sweep_followers(p_sweep, p_time_limit, true);
 end
 $$;

@@ -14,6 +14,7 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_chore pgqueue.chore := pgqueue._lock_job(v_namespace, 'prune', v_now, '30 seconds');
 	v_part record;
+	v_stale record;
 	v_more_audit boolean;
 	v_pruned pgqueue.pruned := (0::bigint, 0::bigint, 0::bigint, null::uuid);
 begin
@@ -27,17 +28,20 @@ begin
 		exit when not pgqueue._archive_step(v_namespace, v_now + interval '0.5 seconds', 5000);
 		if pgqueue._now() - v_now >= pgqueue._time_allowed(prune_step.time_limit) then
 			v_chore.due_at := v_now;
-			perform set_config('pgqueue.maintenance_unfinished', 'true', true); -- for run_job, since the result counts only deletions
 			exit;
 		end if;
 	end loop;
 	if not pgqueue._defer_cleanup(v_namespace) then
-		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false, prune_step.time_limit);
-		v_pruned := (v_part.tasks, v_part.windows, pgqueue.release_stale(1000, v_namespace), v_part.last_id);
+		v_part := pgqueue._prune(v_namespace, v_now, null, 10000, false, prune_step.time_limit, p_bounded => true);
+		v_stale := pgqueue._release_stale(v_namespace, 1000, p_max_batches => 10, p_time_limit => prune_step.time_limit);
+		v_pruned := (v_part.tasks, v_part.windows, v_stale.keys, v_part.last_id);
 		v_more_audit := pgqueue._prune_audit(v_namespace, v_now, 10000);
-		if v_part.unfinished or v_more_audit then
+		if v_part.unfinished or v_stale.unfinished or v_more_audit then
 			v_chore.due_at := v_now;
 		end if;
+	end if;
+	if v_chore.due_at = v_now then
+		perform set_config('pgqueue.maintenance_unfinished', 'true', true); -- for run_job, since the result counts only some of the work
 	end if;
 	update pgqueue.chore c
 	set due_at = v_chore.due_at

@@ -18,12 +18,7 @@ begin
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be positive', v_max);
 	end if;
 	for v_namespace in select n from pgqueue._namespaces(pgqueue._authorized('release_stale', release_stale.namespace, null)) n loop
-		perform from pgqueue.unique_lock l where l.namespace = v_namespace order by l.key limit 1;
-		if found then
-			v_total := v_total + pgqueue._release_stale_keys(v_namespace, v_max);
-		end if;
-		perform pgqueue._prune_resource_keys(v_namespace, v_max);
-		perform pgqueue._prune_rotations(v_namespace, v_max);
+		v_total := v_total + (pgqueue._release_stale(v_namespace, v_max)).keys;
 	end loop;
 	return v_total;
 end

@@ -2,11 +2,10 @@
 -- The other arguments and results are those of _search_step.
 --
 -- p_among: the only tasks that can match, or null. One step checks them all.
--- p_due: all due tasks, newest first, in a search for those alone. It is null unless they have been looked up.
 -- halting: the tasks in the covered range that halt their sequences, if p_statuses includes HALTING.
 create or replace function pgqueue._search_ids(
-	p_namespace text, p_from uuid, p_before uuid, p_statuses text[], p_by_error boolean, p_among uuid[], p_due uuid[], p_candidates uuid[],
-	out live uuid[], out history uuid[], out halting uuid[], out next_id uuid)
+	p_namespace text, p_from uuid, p_before uuid, p_statuses text[], p_by_error boolean, p_among uuid[], p_candidates uuid[],
+	p_live_candidates uuid[], out live uuid[], out history uuid[], out halting uuid[], out next_id uuid)
 returns record
 language plpgsql
 stable
@@ -23,14 +22,10 @@ begin
 	elsif p_statuses = '{HALTING}' then
 		live := halting;
 		history := halting;
-	elsif p_due is not null then
-		live := array(select i from unnest(p_due) i where i >= p_from and i < p_before limit v_step);
-		history := '{}';
-		next_id := live[v_step];
 	else
 		select s.live, s.history, s.next_id into live, history, next_id
 		from pgqueue._search_step(p_namespace, p_from, p_before, p_by_error or p_statuses <@ '{FAILED,LOST}',
-			'SUCCESSFUL' = any (p_statuses), p_candidates) s;
+			'SUCCESSFUL' = any (p_statuses), p_candidates, p_live_candidates) s;
 	end if;
 	next_id := greatest(next_id, halting[v_step]);
 end

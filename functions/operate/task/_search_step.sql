@@ -4,13 +4,14 @@
 -- p_attempted: true if the search can match only tasks that have a row in the attempt table.
 -- p_successful: true if the search can match SUCCESSFUL tasks.
 -- p_candidates: the only IDs in task_history that can match, or null if they are not known (see _history_candidates).
+-- p_live_candidates: the same for task_live (see _live_candidates).
 -- next_id: the lower end of the range that this call covers. It is null if the call covers all remaining IDs, down to p_from.
 -- live, history: the IDs to check in task_live and task_history respectively. Each array includes every possible match in the covered
 -- range, and may also include lower IDs. If an array is null, the caller must check all of that table's tasks in the range. A range scan
 -- reads those more cheaply than one lookup per ID.
 create or replace function pgqueue._search_step(
 	p_namespace text, p_from uuid, p_before uuid, p_attempted boolean, p_successful boolean, p_candidates uuid[],
-	out live uuid[], out history uuid[], out next_id uuid)
+	p_live_candidates uuid[] default null, out live uuid[], out history uuid[], out next_id uuid)
 returns record
 language plpgsql
 stable
@@ -20,10 +21,15 @@ declare
 	v_attempted uuid[];
 	v_history_end uuid;
 begin
-	select t.id into next_id
-	from pgqueue.task_live t
-	where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
-	order by t.id desc offset v_step - 1 limit 1;
+	if p_live_candidates is not null then
+		live := array(select c.id from unnest(p_live_candidates) c (id) where c.id >= p_from and c.id < p_before limit v_step);
+		next_id := live[v_step];
+	else
+		select t.id into next_id
+		from pgqueue.task_live t
+		where t.namespace = p_namespace and t.id >= p_from and t.id < p_before
+		order by t.id desc offset v_step - 1 limit 1;
+	end if;
 	if p_attempted and next_id is not null then
 		-- Every matching task in task_live also has a row in the attempt table, so either table can supply the IDs. Use the table whose
 		-- next v_step IDs reach further down. The attempt table has no rows for tasks that have never run, so it lets the search skip a

@@ -6,8 +6,8 @@
 --   check wait lists   it serves the idle workers that skip woken tasks
 --   search wait lists  it also serves busy ones, and the keys that are below their limit, which takes more reads
 --
--- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys to their _next_opening.
--- offered: 1 if a check has woken tasks for an idle worker that skips others, or else null.
+-- woken: the queues to notify. more: whether the sweep should return soon. openings: maps keys that tasks wait for to their
+-- _next_opening. offered: 1 if a check has woken tasks for an idle worker that skips others, or else null.
 create or replace function pgqueue._check_wait_lists(
 	p_namespace text, p_keys text[], p_operation text, p_now timestamptz, out woken text[], out more boolean, out openings jsonb,
 	out offered bigint)
@@ -25,6 +25,7 @@ declare
 	v_limit integer;
 	v_hidden record;
 	v_woken text[];
+	v_waiting text[];
 	v_offered boolean := false;
 begin
 	if v_stalled <> '{}' then
@@ -62,8 +63,15 @@ begin
 			(select array_agg(r.key) from unnest(v_free) r where r.per is not null and {{ template "is below its limit" "r" }}),
 			v_limit, p_now + {{ template "sweep pause" }});
 	end if;
+	-- A key's state keeps a wait list that has become empty, so look for a task.
+	v_waiting := array(
+		select r.key
+		from unnest(v_capacities) r
+		cross join lateral unnest(r.wait_lists) l
+		cross join lateral (select {{ template "from wait list" "r.key" }} limit 1) f
+		where r.per is not null or r.opens_at is not null);
 	select jsonb_strip_nulls(jsonb_object_agg(r.key, pgqueue._next_opening(r, v_offered or v_woken is not null, p_now))) into openings
 	from unnest(v_capacities) r
-	where cardinality(r.wait_lists) > 0 and (r.per is not null or r.opens_at is not null);
+	where r.key in (select unnest(v_waiting));
 end
 $$;

@@ -1,11 +1,15 @@
+{{- /* A pass over all keys should end this long after the previous one. */ -}}
+{{- $passTime := "interval '30 minutes'" -}}
 -- Deletes the state of resource keys that have been unused for an hour, or for twice the period of their rate limit if that is longer. Each
--- call checks p_limit keys, and the next call resumes after them.
+-- call checks p_limit keys, and the next call resumes after them. Returns whether the end of this pass is overdue, in which case the caller
+-- should continue without a pause: at a fixed rate, a pass would never catch up with keys that are created faster.
+-- p_isolate: see _run_batch.
 --
 -- The column fence holds the key's fencing token, a number that increases whenever a task with the key starts. The token is never less than
 -- the time of the key's last use, in microseconds since 1970. This function therefore uses it to measure how long the key has been unused.
 -- Deleting the row does not make tokens go backward, because a new row's token is at least the current time.
-create or replace function pgqueue._prune_resource_keys(p_namespace text, p_limit integer)
-returns void
+create or replace function pgqueue._prune_resource_keys(p_namespace text, p_limit integer, p_isolate boolean)
+returns boolean
 language plpgsql
 volatile
 as $$
@@ -18,11 +22,12 @@ declare
 	v_fences bigint[];
 	v_ctids tid[];
 begin
-	if exists (select from pgqueue.resource_key s where s.namespace = p_namespace) then
+	perform from pgqueue.resource_key s where s.namespace = p_namespace order by s.key desc limit 1; -- dead entries gather at the front
+	if found then
 		v_chore := pgqueue._lock_job(p_namespace, 'resource keys', v_now);
 	end if;
 	if v_chore.name is null then
-		return;
+		return false;
 	end if;
 	select array_agg(w.key), array_agg(w.key) filter (where w.fence < {{ template "token at" "v_hour_ago" }})
 	into v_keys, v_unused
@@ -51,7 +56,7 @@ begin
 		from unnest(v_unused, v_fences, v_ctids) k (key, fence, row_id)
 		join pgqueue._resource_capacity(p_namespace, pgqueue._no_slot_requests(v_unused), v_now) r on r.key = k.key
 		where r.fence = k.fence and r.holders = '{}');
-	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_ctids::text[], v_now);
+	perform pgqueue._run_batch(p_namespace, 'delete resource keys', v_ctids::text[], v_now, p_isolate => p_isolate);
 	-- A stall has no key if the transaction that was inserting the key rolled back.
 	delete from pgqueue.resource_stall s
 	where s.namespace = p_namespace and s.ctid = any (array(
@@ -61,6 +66,11 @@ begin
 		limit p_limit
 		for update skip locked));
 	v_chore.position := v_keys[p_limit];
-	update pgqueue.chore c set position = v_chore.position where c.namespace = p_namespace and c.name = v_chore.name;
+	if v_chore.position is null then
+		v_chore.cursors := jsonb_build_object('pass ended', v_now);
+	end if;
+	update pgqueue.chore c set position = v_chore.position, cursors = v_chore.cursors
+	where c.namespace = p_namespace and c.name = v_chore.name;
+	return (v_now - (v_chore.cursors ->> 'pass ended')::timestamptz between interval '0' and {{ $passTime }}) is not true;
 end
 $$;
