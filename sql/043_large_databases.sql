@@ -24,9 +24,11 @@ from (
 		array_agg(distinct k.name order by k.name) filter (where k.name is not null) as names
 	from (
 		select o.namespace, o.queue, o.status, count(*) as tasks,
-			count(*) filter (where o.finished_at > statement_timestamp() - interval '1 minute' and o.counted is not true) as recent,
+			-- The cheapest condition comes first, because these are evaluated for every pending task.
+			count(*) filter (where o.finished_at is not null and o.finished_at > statement_timestamp() - interval '1 minute'
+				and o.counted is not true) as recent,
 			count(*) filter (where o.run_after > statement_timestamp()) as future,
-			count(*) filter (where o.run_after <= statement_timestamp() and o.waits_for like 'key %' and not o.claimable) as kept_back,
+			count(*) filter (where not o.claimable and o.run_after <= statement_timestamp() and o.waits_for like 'key %') as kept_back,
 			min(o.run_after) filter (where o.claimable) as due, o.name
 		from pgqueue.task_live o
 		where o.namespace >= '' -- always true, but allows an index scan, which is faster if the table is mostly free space
