@@ -9,9 +9,13 @@ language plpgsql
 volatile
 as $$
 declare
-	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), p_max, p_max, 0, p_prefetch, p_prefetch_bytes, null, null,
-		null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null, null,
-		null, null, null, 'infinity')::pgqueue._claiming;
+	c pgqueue._claiming := row(p_namespace, p_lease_id, pgqueue._now(), /* max_tasks */ p_max, /* remaining */ p_max,
+		/* stop_at */ 0, p_prefetch, p_prefetch_bytes, /* queues */ null, /* lease_names */ null, /* task_names */ null,
+		/* batch_names */ null, /* together */ null, /* batch_due */ null, /* suspects */ null, /* suspect_floor */ null,
+		/* screened */ null, /* ranges */ null, /* reads */ null, /* unblocked */ null, /* tasks */ null, /* served */ null,
+		/* notify */ null, /* peer_key */ null, /* poll_state */ null, /* queue_limits */ null, /* next_poll */ null,
+		/* exclusive */ null, /* yielding */ null, /* peer_lock */ null, /* queued */ null, /* wait_for */ null,
+		/* next_due */ 'infinity')::pgqueue._claiming;
 	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];

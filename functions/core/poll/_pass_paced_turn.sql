@@ -5,6 +5,14 @@
 {{- /* A full waiter relies on the standby workers, and one of schema 35 does not poll to check on them. */ -}}
 {{- $waiterIsFull := `(select l.poll_state from pgqueue.lease l
 			where l.namespace = v_namespace and l.id between w.lease_id and w.lease_id order by l.id desc limit 1) = 'busy'` -}}
+{{- $peerHasTurn := "v_held and not v_mine" -}}
+{{- /* The second case is a worker that leaves these peers; see _leave_full_queues. */ -}}
+{{- $wasIdle := "c.poll_state = 'waiting' or c.poll_state = 'unsettled' and p_state = 'away'" -}}
+{{- $cannotWait := "p_state in ('busy', 'away')" -}}
+{{- $keepPolling := "p_pause is not null" -}}
+{{- $halfExpired := "w.until - c.now < p_me.until - w.until" -}}
+{{- /* Otherwise the waiter is a placeholder; see _relieve_paced_waiter. */ -}}
+{{- $assigned := "w.since is not null" -}}
 -- The part of _update_waiters for peers that poll instead of being notified, or have done so until now (see "Slow commits" in README.md).
 -- p_queue is their first queue, which has p_waiter and p_watch. p_queues: the queues to check. p_pause: the result of _update_pace. The
 -- other arguments are as in _waiter_change and poll.
@@ -21,7 +29,7 @@ declare
 	v_namespace constant text := c.namespace;
 	-- Whether a worker has the turn and polls. Otherwise any peer may take it.
 	v_held constant boolean :=
-		({{ template "is paced" }} and w.since is not null and w.until > c.now and (w.lease_id = any (p_watch.absent)) is not true) is true;
+		({{ template "is paced" }} and {{ $assigned }} and w.until > c.now and (w.lease_id = any (p_watch.absent)) is not true) is true;
 	v_mine boolean := v_held and w.lease_id = c.lease_id;
 	v_paced constant pgqueue._waiter := row(c.peer_key, c.lease_id, true, c.now, p_me.until, {{ template "paced mark" }})::pgqueue._waiter;
 	v_notified text[];
@@ -29,12 +37,12 @@ declare
 begin
 	v_turn.waiter := w;
 	v_turn.state := p_state;
-	if v_held and not v_mine and p_routine and (c.poll_state = 'waiting' or c.poll_state = 'unsettled' and p_state = 'away')
-		and c.served <> '{}' and c.tasks[1].run_after <= c.now - {{ template "time to answer" }} then
+	if {{ $peerHasTurn }} and p_routine and ({{ $wasIdle }})
+		and c.served <> '{}' and {{ template "claimed a missed task" }} then
 		v_turn.missing := w.lease_id;
 		return v_turn;
-	elsif p_state in ('busy', 'away') then
-		if w.since is not null and (v_mine or not v_held) then
+	elsif {{ $cannotWait }} then
+		if {{ $assigned }} and (v_mine or not v_held) then
 			return pgqueue._relieve_paced_waiter(c, p_queue, v_turn, p_watch, p_me,
 				case when p_state = 'busy' and v_mine then p_pause end);
 		elsif v_held and c.poll_state = 'standby' then
@@ -43,7 +51,7 @@ begin
 			end if;
 		end if;
 		return v_turn;
-	elsif p_pause is not null and v_held and not v_mine then
+	elsif {{ $keepPolling }} and {{ $peerHasTurn }} then
 		-- A worker that fills up relies on those that have just been full, so they keep polling for a while.
 		if p_state = 'waiting' and (c.poll_state = 'busy' or c.poll_state = 'standby' and random() >= {{ $lastPoll }}) then
 			v_turn.state := 'standby';
@@ -55,15 +63,15 @@ begin
 	end if;
 
 	-- The worker has a free slot, so it keeps or takes the turn. Only while it has locked that row may it leave other queues vacant.
-	if p_pause is not null and cardinality(p_queues) > 1 then
+	if {{ $keepPolling }} and cardinality(p_queues) > 1 then
 		v_notified := array_remove(pgqueue._changing_queues(c, p_queues, v_paced, 'polling', null), p_queue);
 	end if;
-	if not v_mine or v_notified <> '{}' or w.until - c.now < p_me.until - w.until then
+	if not v_mine or v_notified <> '{}' or {{ $halfExpired }} then
 		if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, v_paced, p_watch, p_watch, c.now) then
 			v_turn.waiter := v_paced;
 			v_mine := true;
 			perform pgqueue._replace_waiters(c, v_notified, null);
-		elsif v_held and not v_mine then
+		elsif {{ $peerHasTurn }} then
 			return v_turn;
 		end if;
 	end if;

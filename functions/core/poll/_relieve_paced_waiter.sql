@@ -1,3 +1,4 @@
+{{- $taskIsLate := "v_due <= c.now - v_turn.next_poll or v_due = c.now" -}}
 -- For a poll without a free slot: passes on the turn of a paced waiter that is this worker, is full or does not poll. If there is no idle
 -- peer, the next one takes it. p_turn is the result so far of _pass_paced_turn, whose arguments the others are.
 --
@@ -17,7 +18,7 @@ declare
 	v_next pgqueue._waiter;
 begin
 	v_turn.next_poll := {{ template "standby pause" }};
-	if p_pause is not null and (v_due <= c.now - v_turn.next_poll or v_due = c.now) is not true then
+	if p_pause is not null and ({{ $taskIsLate }}) is not true then
 		perform from pgqueue.lease l
 		where l.namespace = v_namespace and l.peer_key = p_me.peer_key and l.closed_at is null and l.expires_at > p_me.since
 			and l.poll_state = 'standby' and l.id <> p_me.lease_id and (l.id = any (v_absent)) is not true

@@ -14,7 +14,7 @@ declare
 	c alias for p_claim;
 	w alias for p_waiter;
 	v_watch pgqueue._watch := row(c.peer_key, p_watch.open is true, coalesce(p_watch.since, c.now),
-		nullif(array_remove(p_watch.absent, c.lease_id), '{}'))::pgqueue._watch;
+		/* absent */ nullif(array_remove(p_watch.absent, c.lease_id), '{}'))::pgqueue._watch;
 begin
 	if p_missing is not null then
 		v_watch.absent := p_missing || array(

@@ -1,3 +1,8 @@
+{{- $vacant := "(w.until > p_me.since) is not true" -}}
+{{- $waitsDifferently := "p_state <> 'waiting' or w.polling or w.within <> p_me.within" -}}
+{{- $halfExpired := "w.until - p_me.since < p_me.until - w.until" -}}
+{{- $turnIsOver := `p_me.since - w.since not between interval '0'
+				and (case when p_exclusive then interval '500 ms' else '20 ms' end)` -}}
 -- Decides what a poll does about p_waiter, the waiter of its peers in one queue, which is null if there is none (see README.md):
 --
 --   take     the polling worker becomes the waiter, because nobody who could take a task is notified
@@ -20,15 +25,15 @@ as $$
 declare
 	w alias for p_waiter;
 begin
-	if (w.until > p_me.since) is not true then
+	if {{ $vacant }} then
 		return case when p_state = 'waiting' then 'take' end;
 	elsif w.lease_id = p_me.lease_id then
-		if p_state <> 'waiting' or w.polling or w.within <> p_me.within then
+		if {{ $waitsDifferently }} then
 			return case when p_state = 'waiting' then 'take' when p_state <> 'polling' then 'leave' when not w.polling then 'stream' end;
 		elsif p_served and w.since is not null then
 			-- A waiter keeps its turn for a moment, so that it notices a stream of tasks. After an exclusive claim, a longer turn lets one
 			-- worker fill up, for larger outcomes and claims.
-			if p_me.since - w.since not between interval '0' and (case when p_exclusive then interval '500 ms' else '20 ms' end) then
+			if {{ $turnIsOver }} then
 				return 'rotate';
 			end if;
 		end if;
@@ -41,6 +46,6 @@ begin
 	elsif w.since is null and p_state = 'waiting' then
 		return 'extend';
 	end if;
-	return case when p_state = 'waiting' and w.until - p_me.since < p_me.until - w.until then 'extend' end;
+	return case when p_state = 'waiting' and {{ $halfExpired }} then 'extend' end;
 end
 $$;

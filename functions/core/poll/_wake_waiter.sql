@@ -1,3 +1,4 @@
+{{- $neverListened := "p_state = 'away' and c.poll_state = 'away' and c.max_tasks > 0" -}}
 -- Returns what to notify for the tasks of p_queue after a poll whose worker has no free slot or has passed its turn. p_waiter: the queue's
 -- waiter after p_change (see _waiter_change). p_state: the worker's new lease.poll_state.
 --
@@ -14,7 +15,7 @@ declare
 	v_due timestamptz;
 begin
 	if p_waiter.lease_id is null or p_change is distinct from 'leave'
-		and (p_waiter.polling or p_waiter.lease_id = c.lease_id or p_state = 'away' and c.poll_state = 'away' and c.max_tasks > 0) then
+		and (p_waiter.polling or p_waiter.lease_id = c.lease_id or {{ $neverListened }}) then
 		return null;
 	end if;
 	v_due := case when p_change = 'rotate' and c.next_due > c.now then nullif(c.next_due, 'infinity')

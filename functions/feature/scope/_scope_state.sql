@@ -9,5 +9,5 @@ select p_key, r.capacity, r.rate, r.per,
 	pgqueue._count_waiting(p_namespace, p_key),
 	r.opens_at,
 	pgqueue._running_json(p_namespace, r.holders)
-from pgqueue._resource_capacity(p_namespace, array[row(p_key, '{}')::pgqueue._slot_request], p_now) r
+from pgqueue._resource_capacity(p_namespace, array[row(p_key, /* tasks */ '{}')::pgqueue._slot_request], p_now) r
 $$;

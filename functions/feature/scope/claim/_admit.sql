@@ -85,7 +85,8 @@ begin
 	-- another worker's tasks are ahead, nothing is moved in bulk, so the number of woken tasks doubles with each round instead.
 	if v_result.blocked is not null then
 		select array_agg(distinct b.wait_key),
-			array_agg(row(b.id, null, array[b.wait_key], null, null, c.lease_id, b.run_after)::pgqueue._ended_task)
+			array_agg(row(b.id, /* lock_key */ null, /* resource_keys */ array[b.wait_key], /* grouped */ null,
+				/* sequence_status */ null, c.lease_id, b.run_after)::pgqueue._ended_task)
 		into v_left, v_moved
 		from unnest(v_result.blocked) b where b.wait_key is not null and b.wait_key <> all (v_result.keys);
 		if v_left is not null then

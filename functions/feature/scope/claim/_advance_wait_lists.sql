@@ -14,7 +14,7 @@ declare
 begin
 	for v_index, v_lists in
 		select r.ordinality::integer, array(
-			select row(l.queue, l.priority, f.run_after, f.id, l.other_key, l.proxy, coalesce(o.run_after, l.other_due),
+			select row(l.queue, l.priority, /* due */ f.run_after, f.id, l.other_key, l.proxy, coalesce(o.run_after, l.other_due),
 				coalesce(o.id, l.other_id))::pgqueue._wait_list
 			from unnest(r.wait_lists) l
 			cross join lateral (

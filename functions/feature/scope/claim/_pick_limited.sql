@@ -5,7 +5,7 @@ t.id, t.ctid as row_id, t.queue, t.priority, t.lane, t.run_after, t.resource_key
 {{- end -}}
 {{- define "candidate" -}}
 row(t.id, t.row_id, t.queue, t.priority, t.lane, t.run_after, t.resource_keys, t.policy -> 'resource_costs',
-			pgqueue._waited_key(t.waits_for), t.claimable, t.requeued_at, t.expires_at, {{ . }})::pgqueue._candidate
+			pgqueue._waited_key(t.waits_for), t.claimable, t.requeued_at, t.expires_at, /* picked */ {{ . }})::pgqueue._candidate
 {{- end -}}
 -- Completes the result of _start_tasks, which has started only those of p_ctids that have no resource key. The others are added in their
 -- places, with the fields that _on_claimed needs, and listed in the fields "deferred" and "candidates".
@@ -22,7 +22,8 @@ declare
 	v_next integer := 1;
 begin
 	select array_agg(case when t.id is not null then row(t.id, t.name, t.queue, t.payload, t.metadata, t.resource_keys, t.priority,
-			null, null, null, null, t.run_after, null, null, null, null)::pgqueue.claimed_task end),
+			/* attempt */ null, /* max_attempts */ null, /* lease_number */ null, /* timeout */ null, t.run_after,
+			/* scheduled_at */ null, /* created_at */ null, /* claimed_at */ null, /* fence */ null)::pgqueue.claimed_task end),
 		array_agg({{ template "candidate" "true" }}) filter (where t.id is not null),
 		array_agg(t.row_id) filter (where t.id is not null), bool_or(t.crash_limit is not null)
 	into v_tasks, v_picked.candidates, v_picked.deferred, v_suspects

@@ -23,7 +23,8 @@ begin
 	foreach v_index in array p_full loop
 		r := p_capacities[v_index];
 		if pgqueue._cost(p_costs, r.key) > r.rate then
-			return row(p_task_id, r.key, pgqueue._oversized_wait(r.key, pgqueue._cost(p_costs, r.key)), false, null)::pgqueue._cost_wait;
+			return row(p_task_id, r.key, /* reason */ pgqueue._oversized_wait(r.key, pgqueue._cost(p_costs, r.key)),
+				/* short */ false, /* delay */ null)::pgqueue._cost_wait;
 		elsif r.closed_until > p_now or r.capacity = 0 then
 			v_closed := r.key;
 		elsif v_index <> all (p_short) then
@@ -32,7 +33,7 @@ begin
 			v_slowest := r;
 		end if;
 	end loop;
-	return row(p_task_id, coalesce(v_closed, v_busy, v_slowest.key), null, coalesce(v_closed, v_busy) is null,
-		case when v_closed is null then coalesce(v_slowest.per, '0') end)::pgqueue._cost_wait;
+	return row(p_task_id, coalesce(v_closed, v_busy, v_slowest.key), /* reason */ null, /* short */ coalesce(v_closed, v_busy) is null,
+		/* delay */ case when v_closed is null then coalesce(v_slowest.per, '0') end)::pgqueue._cost_wait;
 end
 $$;

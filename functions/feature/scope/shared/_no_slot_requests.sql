@@ -6,6 +6,6 @@ immutable
 parallel safe
 as $$
 begin
-	return array(select row(k, '{}')::pgqueue._slot_request from unnest(p_keys) k);
+	return array(select row(k, /* tasks */ '{}')::pgqueue._slot_request from unnest(p_keys) k);
 end
 $$;

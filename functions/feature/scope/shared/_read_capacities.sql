@@ -70,12 +70,14 @@ begin
 			) t on true
 		) h
 	loop
-		v_capacities := array_append(v_capacities, row(v_key.key, v_key.tasks,
-			case when v_key.closed_until > p_now then 0 else v_key.capacity - cardinality(v_key.holders) end,
-			v_key.capacity, v_key.rate, v_key.per, v_key.closed_until, case when v_key.closed_until > p_now then v_key.closed_until end,
+		v_capacities := array_append(v_capacities, row(v_key.key, /* requesters */ v_key.tasks,
+			/* free */ case when v_key.closed_until > p_now then 0 else v_key.capacity - cardinality(v_key.holders) end,
+			v_key.capacity, v_key.rate, v_key.per, v_key.closed_until,
+			/* opens_at */ case when v_key.closed_until > p_now then v_key.closed_until end,
 			v_key.row_id, v_key.writes, v_key.fence, v_key.holders, v_key.ended,
-			coalesce(v_key.lines, '{}'), v_key.stalls, v_key.below_limit_since, v_key.recent_starts,
-			case when v_key.first_until > p_now then v_key.first_id end, null, null, null, null, null)::pgqueue._key_capacity);
+			/* wait_lists */ coalesce(v_key.lines, '{}'), v_key.stalls, v_key.below_limit_since, v_key.recent_starts,
+			case when v_key.first_until > p_now then v_key.first_id end, /* first_priority */ null, /* first_due */ null,
+			/* first_cost */ null, /* budget */ null, /* grows_at */ null)::pgqueue._key_capacity);
 		if v_key.lines is null or v_key.writes = 0 then -- a new row may replace one that was pruned while tasks waited
 			v_unknown := array_append(v_unknown, v_key.key);
 		end if;
