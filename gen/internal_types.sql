@@ -105,7 +105,7 @@ create type pgqueue._claiming as (
 	notify text[],
 	-- The peers among which the worker takes turns: lease.peer_key, unless this poll has computed another.
 	peer_key bigint,
-	-- lease.poll_state before this call; null before the first poll. Set to unsettled to make _update_waiters check every queue.
+	-- lease.poll_state before this call; null before the first poll, and unknown after _check_every_queue.
 	poll_state text,
 	-- The most tasks that the claim may take from a queue, by its name. Other queues have no limit.
 	queue_limits jsonb,
@@ -123,7 +123,9 @@ create type pgqueue._claiming as (
 	wait_for interval,
 	-- When the first delayed task of the queues that it has searched is due: infinity if they have none, and -infinity if that is not
 	-- known.
-	next_due timestamptz
+	next_due timestamptz,
+	-- Whether _update_waiters must check every queue; see _check_every_queue.
+	check_all boolean
 );
 
 -- How a blocked task with costs waits; see _choose_wait.
@@ -262,7 +264,7 @@ create type pgqueue._pace as (
 	pause interval
 );
 
--- The result of _pass_paced_turn. gap and missing are as in _update_watch, the last two as in _update_waiters.
+-- The result of _pass_paced_turn. gap and missing are as in _update_watch, notify and next_poll as in _update_waiters.
 create type pgqueue._paced_turn as (
 	-- The waiter of the first queue after the call.
 	waiter pgqueue._waiter,
@@ -271,7 +273,9 @@ create type pgqueue._paced_turn as (
 	gap boolean,
 	missing uuid,
 	notify text[],
-	next_poll interval
+	next_poll interval,
+	-- Whether that waiter is paced.
+	paced boolean
 );
 
 -- A request to enqueue one task: the caller's arguments, and what _resolve adds to them.
@@ -423,7 +427,7 @@ create type pgqueue._waiter as (
 	since timestamptz,
 	-- When notifications end, unless it or a peer polls before.
 	until timestamptz,
-	-- It is woken for tasks that are due within this time. Its polls find later ones. For a polling waiter, 0 if it chose to poll.
+	-- Unless it polls, it is woken for tasks that are due within this time. Its polls find later ones.
 	within interval
 );
 

@@ -2952,7 +2952,7 @@ create table pgqueue._waiter ( -- type
 	since timestamptz,
 	-- When notifications end, unless it or a peer polls before.
 	until timestamptz,
-	-- It is woken for tasks that are due within this time. Its polls find later ones. For a polling waiter, 0 if it chose to poll.
+	-- Unless it polls, it is woken for tasks that are due within this time. Its polls find later ones.
 	within interval
 );
 
@@ -3285,7 +3285,9 @@ create table pgqueue.queue ( -- table
 	-- The watches of the workers whose first queue, in byte order, is this one.
 	watches pgqueue._watch[],
 	-- The paces of the workers whose first queue, in byte order, is this one.
-	paces pgqueue._pace[]
+	paces pgqueue._pace[],
+	-- The peer_key of each waiter that polls because _update_pace has told it to.
+	paced_peers bigint[]
 );
 
 -- What a running attempt has been charged against a key's rate, if it has a cost or has reported its usage. A writer must lock the key's

@@ -1,3 +1,4 @@
+-- One pass over the pending tasks for a scrape.
 create view pgqueue.metrics_with_types as
 select coalesce(t.namespace, q.namespace) as namespace, coalesce(t.queue, q.name) as queue,
 	coalesce(t.ready, 0)::bigint as ready_tasks, coalesce(t.kept_back, 0)::bigint as kept_back_tasks,
@@ -71,5 +72,33 @@ select m.namespace, m.queue, m.ready_tasks, m.kept_back_tasks, m.scheduled_tasks
 	m.lost_tasks, m.discarded_tasks, m.settled_last_minute, m.failed_last_minute, m.oldest_ready_seconds, m.paused, m.workers,
 	m.expired_leases
 from pgqueue.metrics_with_types m;
+
+-- Flags of polls. The type _waiter cannot gain an attribute, because a subscriber may still receive rows from before this migration.
+alter table pgqueue.queue add column paced_peers bigint[];
+comment on column pgqueue.queue.paced_peers is 'The peer_key of each waiter that polls because _update_pace has told it to.';
+comment on column pgqueue._waiter.within is 'Unless it polls, it is woken for tasks that are due within this time. Its polls find later ones.';
+do $$
+declare
+	v_queue record;
+	v_paced bigint[];
+begin
+	for v_queue in select q.namespace, q.name, q.waiters from pgqueue.queue q where q.waiters is not null loop
+		select array_agg(w.peer_key) into v_paced from unnest(v_queue.waiters) w where w.polling and w.within = interval '1 second';
+		if v_paced is not null then
+			update pgqueue.queue q set paced_peers = v_paced where q.namespace = v_queue.namespace and q.name = v_queue.name;
+		end if;
+	end loop;
+end
+$$;
+
+alter type pgqueue._paced_turn add attribute paced boolean;
+comment on type pgqueue._paced_turn is
+'The result of _pass_paced_turn. gap and missing are as in _update_watch, notify and next_poll as in _update_waiters.';
+comment on column pgqueue._paced_turn.paced is 'Whether that waiter is paced.';
+
+alter type pgqueue._claiming add attribute check_all boolean;
+comment on column pgqueue._claiming.check_all is 'Whether _update_waiters must check every queue; see _check_every_queue.';
+comment on column pgqueue._claiming.poll_state is
+'lease.poll_state before this call; null before the first poll, and unknown after _check_every_queue.';
 
 {{ .functions }}

@@ -15,7 +15,7 @@ declare
 		/* screened */ null, /* ranges */ null, /* reads */ null, /* unblocked */ null, /* tasks */ null, /* served */ null,
 		/* notify */ null, /* peer_key */ null, /* poll_state */ null, /* queue_limits */ null, /* next_poll */ null,
 		/* exclusive */ null, /* yielding */ null, /* peer_lock */ null, /* queued */ null, /* wait_for */ null,
-		/* next_due */ 'infinity')::pgqueue._claiming;
+		/* next_due */ 'infinity', /* check_all */ null)::pgqueue._claiming;
 	v_has_positions boolean;
 	v_position pgqueue.claim_position;
 	v_queues text[];

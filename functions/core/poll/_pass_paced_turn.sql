@@ -7,18 +7,18 @@
 			where l.namespace = v_namespace and l.id between w.lease_id and w.lease_id order by l.id desc limit 1) = 'busy'` -}}
 {{- $peerHasTurn := "v_held and not v_mine" -}}
 {{- /* The second case is a worker that leaves these peers; see _leave_full_queues. */ -}}
-{{- $wasIdle := "c.poll_state = 'waiting' or c.poll_state = 'unsettled' and p_state = 'away'" -}}
+{{- $wasIdle := "c.poll_state = 'waiting' or c.check_all and p_state = 'away'" -}}
 {{- $cannotWait := "p_state in ('busy', 'away')" -}}
 {{- $keepPolling := "p_pause is not null" -}}
 {{- $halfExpired := "w.until - c.now < p_me.until - w.until" -}}
 {{- /* Otherwise the waiter is a placeholder; see _relieve_paced_waiter. */ -}}
 {{- $assigned := "w.since is not null" -}}
 -- The part of _update_waiters for peers that poll instead of being notified, or have done so until now (see "Slow commits" in README.md).
--- p_queue is their first queue, which has p_waiter and p_watch. p_queues: the queues to check. p_pause: the result of _update_pace. The
--- other arguments are as in _waiter_change and poll.
+-- p_queue is their first queue, which has p_waiter and p_watch. p_queues: the queues to check. p_pause: the result of _update_pace.
+-- p_paced: whether p_waiter is paced. The other arguments are as in _waiter_change and poll.
 create or replace function pgqueue._pass_paced_turn(
-	p_claim pgqueue._claiming, p_queue text, p_queues text[], p_waiter pgqueue._waiter, p_watch pgqueue._watch, p_me pgqueue._waiter,
-	p_state text, p_routine boolean, p_pause interval)
+	p_claim pgqueue._claiming, p_queue text, p_queues text[], p_waiter pgqueue._waiter, p_paced boolean, p_watch pgqueue._watch,
+	p_me pgqueue._waiter, p_state text, p_routine boolean, p_pause interval)
 returns pgqueue._paced_turn
 language plpgsql
 volatile
@@ -29,13 +29,15 @@ declare
 	v_namespace constant text := c.namespace;
 	-- Whether a worker has the turn and polls. Otherwise any peer may take it.
 	v_held constant boolean :=
-		({{ template "is paced" }} and {{ $assigned }} and w.until > c.now and (w.lease_id = any (p_watch.absent)) is not true) is true;
+		(p_paced and {{ $assigned }} and w.until > c.now and (w.lease_id = any (p_watch.absent)) is not true) is true;
 	v_mine boolean := v_held and w.lease_id = c.lease_id;
-	v_paced constant pgqueue._waiter := row(c.peer_key, c.lease_id, true, c.now, p_me.until, {{ template "paced mark" }})::pgqueue._waiter;
+	v_paced constant pgqueue._waiter :=
+		row(c.peer_key, c.lease_id, /* polling */ true, /* since */ c.now, p_me.until, p_me.within)::pgqueue._waiter;
 	v_notified text[];
 	v_turn pgqueue._paced_turn;
 begin
 	v_turn.waiter := w;
+	v_turn.paced := p_paced;
 	v_turn.state := p_state;
 	if {{ $peerHasTurn }} and p_routine and ({{ $wasIdle }})
 		and c.served <> '{}' and {{ template "claimed a missed task" }} then
@@ -67,8 +69,9 @@ begin
 		v_notified := array_remove(pgqueue._changing_queues(c, p_queues, v_paced, 'polling', null), p_queue);
 	end if;
 	if not v_mine or v_notified <> '{}' or {{ $halfExpired }} then
-		if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, v_paced, p_watch, p_watch, c.now) then
+		if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, v_paced, p_watch, p_watch, c.now, p_paced => true) then
 			v_turn.waiter := v_paced;
+			v_turn.paced := true;
 			v_mine := true;
 			perform pgqueue._replace_waiters(c, v_notified, null);
 		elsif {{ $peerHasTurn }} then
@@ -81,6 +84,7 @@ begin
 		if pgqueue._replace_waiters(c, array_remove(c.queues, p_queue), p_me) then
 			if pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, v_turn.waiter, p_me, p_watch, p_watch, c.now) then
 				v_turn.waiter := p_me;
+				v_turn.paced := false;
 				v_turn.gap := true;
 				return v_turn;
 			end if;

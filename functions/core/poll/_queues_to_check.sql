@@ -1,5 +1,4 @@
-{{- $turnsChange := `p_state is distinct from c.poll_state
-			and (p_state in ('waiting', 'away') or c.poll_state in ('polling', 'unsettled'))` -}}
+{{- $turnsChange := "p_state is distinct from c.poll_state and (p_state in ('waiting', 'away') or c.poll_state = 'polling')" -}}
 {{- /* A poll without slots may not say which queues are full (see _leave_full_queues), so the peers' first may be any. */ -}}
 {{- $firstIsUnknown := `c.max_tasks = 0 and w.lease_id is null
 				and c.peer_key <> pgqueue._peer_key(c.queues, coalesce(c.lease_names, c.task_names), c.batch_names)` -}}
@@ -19,13 +18,14 @@ declare
 	v_first text;
 	v_waiters pgqueue._waiter[];
 	v_watches pgqueue._watch[];
+	v_paced_peers bigint[];
 	v_absent uuid[];
 	w pgqueue._waiter;
 	v_queues text[] := c.queues;
 begin
 	if cardinality(c.queues) > {{ template "few queues" }} then
 		v_first := (select min(q collate "C") from unnest(c.queues) q);
-		select q.waiters, q.watches into v_waiters, v_watches
+		select q.waiters, q.watches, q.paced_peers into v_waiters, v_watches, v_paced_peers
 		from pgqueue.queue q where q.namespace = c.namespace and q.name between v_first and v_first
 		order by q.name desc limit 1;
 		w := pgqueue._waiter_of(v_waiters, p_me.peer_key);
@@ -33,7 +33,7 @@ begin
 		v_queues := v_first || c.served;
 		if {{ template "is paced" }} then -- the other queues need no waiter
 			p_state := 'polling';
-		elsif {{ $turnsChange }} or {{ $firstIsUnknown }} or {{ $sampleChanges }} then
+		elsif {{ template "must check every queue" }} or {{ $turnsChange }} or {{ $firstIsUnknown }} or {{ $sampleChanges }} then
 			v_queues := v_queues || pgqueue._changing_queues(c, c.queues, p_me, p_state, v_absent);
 		end if;
 		if c.served is null or {{ $someoneWaits }} then

@@ -31,12 +31,11 @@ begin
 
 	v_next := pgqueue._next_waiter(v_namespace, p_me, v_absent);
 	v_next.polling := true;
-	v_next.within := {{ template "paced mark" }};
 	if v_next.lease_id is null then -- a waiter is stored nevertheless, to show that the other queues have none
 		v_next.lease_id := '00000000-0000-0000-0000-000000000000'::uuid;
 		v_next.since := null;
 	end if;
-	if not pgqueue._set_waiter(v_namespace, p_queue, c.peer_key, v_turn.waiter, v_next, p_watch, p_watch, c.now) then
+	if not pgqueue._set_waiter(v_namespace, p_queue, c.peer_key, v_turn.waiter, v_next, p_watch, p_watch, c.now, p_paced => true) then
 		return v_turn;
 	end if;
 	v_turn.waiter := v_next;

@@ -1,11 +1,11 @@
 -- Begins, continues or ends the watch for open transactions, and updates the absent peers (see README.md). p_queue is the peers' first
 -- queue, which has p_waiter and p_watch. p_gap: true if open transactions may notify none of the peers, false if the poll has changed a
--- waiter without causing that, and otherwise null. p_missing: a waiter that has missed a task.
+-- waiter without causing that, and otherwise null. p_missing: a waiter that has missed a task. p_paced: whether p_waiter is paced.
 --
 -- notify, next_poll: as in _update_waiters. settled: false if a change could not be written.
 create or replace function pgqueue._update_watch(
-	p_claim pgqueue._claiming, p_queue text, p_waiter pgqueue._waiter, p_watch pgqueue._watch, p_gap boolean, p_missing uuid,
-	out notify text[], out next_poll interval, out settled boolean)
+	p_claim pgqueue._claiming, p_queue text, p_waiter pgqueue._waiter, p_paced boolean, p_watch pgqueue._watch, p_gap boolean,
+	p_missing uuid, out notify text[], out next_poll interval, out settled boolean)
 returns record
 language plpgsql
 volatile
@@ -35,6 +35,6 @@ begin
 		notify := array_remove(array[pgqueue._waiters_to_wake(array[w], c.now, c.now)], null);
 	end if;
 	settled := coalesce(v_watch = p_watch, not v_watch.open)
-		or pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, w, p_watch, v_watch, c.now);
+		or pgqueue._set_waiter(c.namespace, p_queue, c.peer_key, w, w, p_watch, v_watch, c.now, p_paced);
 end
 $$;

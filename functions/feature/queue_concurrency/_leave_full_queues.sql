@@ -45,7 +45,7 @@ begin
 	end loop;
 
 	foreach c.peer_key in array array_remove(v_former_keys, v_key) loop
-		c.poll_state := 'unsettled'; -- so that _update_waiters looks at every queue, and stores the peer_key
+		c := pgqueue._check_every_queue(c);
 		v_left := pgqueue._update_waiters(c, 'away', null, v_routine and c.peer_key = v_key_before);
 		c.notify := c.notify || v_left.notify;
 		c.next_poll := least(c.next_poll, v_left.next_poll); -- it keeps a turn whose row is locked
