@@ -65,6 +65,20 @@ func TestQ55_TooManyToLookUp(t *testing.T) {
 	}
 }
 
+// Where a state is common, a filter that few tasks match does not make every call look up all tasks in that state.
+func TestQ55_CommonStateIsScanned(t *testing.T) {
+	NotOnCitus(t, "it counts the entries that the coordinator reads")
+	e := NewEnv(t, pgtest.Alone())
+	addScheduled(t, e, 600)
+	Exec(t, e.Pool, "update pgqueue.task_live set attempt = 1, max_attempts = 2, requeued_at = 'epoch' where namespace = $1", e.NS)
+	conn := e.Session(t, ReadCommitted)
+	if read := EntriesRead(t, conn, "task_requeued_idx", func() {
+		Exec(t, conn, "select pgqueue.find_tasks('{RETRYING}', 'rare', namespace => $1)", e.NS)
+	}); read > 0 {
+		t.Errorf("the search looked up %d tasks", read)
+	}
+}
+
 func TestQ5_OnlyTheGaugesReadTheBacklog(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "it counts the entries that the coordinator reads")

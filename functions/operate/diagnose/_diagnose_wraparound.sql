@@ -2,6 +2,7 @@
 -- - Any database whose oldest unfrozen transaction ID is at least 1.5 billion transactions old.
 -- - Tables of this database that are near autovacuum_freeze_max_age, the age at which the server forces a vacuum. A large table is reported
 --   at 80% of it, so that it can be vacuumed at a quiet time. Others are reported at 150%, which shows that the forced vacuum is failing.
+--   Whatever the setting, this warning comes before the critical finding.
 --
 -- With default settings, any vacuum freezes a table whose age exceeds 75% of that limit (vacuum_freeze_table_age). A table that reaches 80%
 -- has therefore not been vacuumed since it passed 75%. Shared catalogs are left out of the second check, because they are small and only a
@@ -32,7 +33,7 @@ select 'wraparound', 'WARNING', null,
 from pg_class c
 cross join (select current_setting('autovacuum_freeze_max_age')::bigint) s (max_age)
 where c.relkind in ('r', 'm', 't') and c.relpersistence <> 't' and not c.relisshared and c.relfrozenxid <> '0'
-	and age(c.relfrozenxid) >= s.max_age
-		* case when c.relpages * current_setting('block_size')::bigint >= pg_size_bytes('10 GB') then 0.8 else 1.5 end
+	and age(c.relfrozenxid) >= least(1200000000, s.max_age
+		* case when c.relpages * current_setting('block_size')::bigint >= pg_size_bytes('10 GB') then 0.8 else 1.5 end)
 group by s.max_age
 $$;

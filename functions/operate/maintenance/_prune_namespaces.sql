@@ -57,8 +57,10 @@ begin
 			unfinished := true;
 		end if;
 	end loop;
+	v_began := pgqueue._now();
 	for v_namespace in select n from pgqueue._namespaces(p_namespace) n loop
-		v_stale := pgqueue._release_stale(v_namespace, v_max);
+		v_stale := pgqueue._release_stale(v_namespace, v_max, p_max_batches => case when p_time_limit is null then 1 else 100 end,
+			p_time_limit => pgqueue._time_allowed(p_time_limit) - (pgqueue._now() - v_began));
 		pruned.locks := pruned.locks + v_stale.keys;
 		unfinished := unfinished or v_stale.unfinished;
 	end loop;
