@@ -5,7 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/envelope"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -47,8 +48,8 @@ func Run[T any](
 	return NewTask(t, taskType, handler, args, options...).Run()
 }
 
-// Drain runs a worker until no task is due. It can be called repeatedly. [DrainWith] also returns the outcomes
-// and can run delayed tasks.
+// Drain runs a worker until no task is due. It can be called repeatedly. A handler's error or panic does not fail the test: to check the
+// outcomes, or to run delayed tasks, use [DrainWith].
 func Drain(t testing.TB, worker *pgqueue.Worker) {
 	t.Helper()
 	if err := worker.RunUntilEmpty(t.Context()); err != nil {
@@ -56,34 +57,48 @@ func Drain(t testing.TB, worker *pgqueue.Worker) {
 	}
 }
 
-// RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state. If args is given, the task's
-// arguments must equal it. RequireEnqueued returns the newest matching task.
+// RequireEnqueued fails the test unless the "default" namespace has a task of this type, in any state. If args are given, each must
+// equal the arguments of such a task. RequireEnqueued returns the newest task that matches the first. It does not count the matches.
 //
 // db is a pool or the transaction that enqueued the task. To check another namespace, use [InNamespace].
 func RequireEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) pgqueue.TaskInfo {
 	t.Helper()
-	found, others := find(t, db, taskType, args)
-	if found == nil {
-		t.Fatalf("pgqueuetest: no task %s%s is enqueued%s", taskType.Name(), describeArgs(args), others)
+	var tasks []pgqueue.TaskInfo
+	for _, one := range searches(args) {
+		found, others := find(t, db, taskType, one)
+		if found == nil {
+			t.Fatalf("pgqueuetest: no task %s%s is enqueued%s", taskType.Name(), describeArgs(one), others)
+		}
+		tasks = append(tasks, *found)
 	}
-	return *found
+	return tasks[0]
 }
 
-// RequireNotEnqueued fails the test if [RequireEnqueued] would find a task.
+// RequireNotEnqueued fails the test if [RequireEnqueued] would find a task for any of args or, without args, any task of this type.
 //
 // If the "default" namespace has no tasks at all, the application probably uses another namespace. In that case RequireNotEnqueued also
 // checks all other namespaces, unless db was returned by [InNamespace].
 func RequireNotEnqueued[T any](t testing.TB, db pgqueue.DB, taskType *pgqueue.TaskType[T], args ...T) {
 	t.Helper()
-	if found, _ := find(t, db, taskType, args); found != nil {
-		t.Fatalf("pgqueuetest: task %s%s is enqueued: %s, %s", taskType.Name(), describeArgs(args), found.ID, found.Status)
-	}
-	for _, namespace := range namespacesInsteadOfDefault(t, db) {
-		if found, _ := find(t, InNamespace(db, namespace), taskType, args); found != nil {
-			t.Fatalf("pgqueuetest: task %s%s is enqueued in namespace %q: %s, %s; to check only one namespace, use InNamespace",
-				taskType.Name(), describeArgs(args), namespace, found.ID, found.Status)
+	for _, one := range searches(args) {
+		if found, _ := find(t, db, taskType, one); found != nil {
+			t.Fatalf("pgqueuetest: task %s%s is enqueued: %s, %s", taskType.Name(), describeArgs(one), found.ID, found.Status)
+		}
+		for _, namespace := range namespacesInsteadOfDefault(t, db) {
+			if found, _ := find(t, InNamespace(db, namespace), taskType, one); found != nil {
+				t.Fatalf("pgqueuetest: task %s%s is enqueued in namespace %q: %s, %s; to check only one namespace, use InNamespace",
+					taskType.Name(), describeArgs(one), namespace, found.ID, found.Status)
+			}
 		}
 	}
+}
+
+// searches splits args into the arguments for each call of find.
+func searches[T any](args []T) [][]T {
+	if len(args) == 0 {
+		return [][]T{nil}
+	}
+	return slices.Collect(slices.Chunk(args, 1))
 }
 
 // InNamespace wraps db so that [RequireEnqueued] and [RequireNotEnqueued] check the given namespace, such as client.Namespace().
@@ -203,15 +218,14 @@ func equalJSON(t testing.TB, payload json.RawMessage, args any) bool {
 	if err != nil {
 		t.Fatalf("pgqueuetest: %v", err)
 	}
-	return reflect.DeepEqual(decoded(t, payload), decoded(t, text))
+	return bytes.Equal(normalized(t, payload), normalized(t, text))
 }
 
-func decoded(t testing.TB, text json.RawMessage) (v any) {
+func normalized(t testing.TB, text []byte) []byte {
 	t.Helper()
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if err := d.Decode(&v); err != nil {
+	text, err := jsonb.Normalized(text)
+	if err != nil {
 		t.Fatalf("pgqueuetest: %v", err)
 	}
-	return v
+	return text
 }

@@ -114,6 +114,29 @@ func TestEnqueuedAndDrained(t *testing.T) {
 	}
 }
 
+func TestRequireChecksEveryArgument(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	pool, pay := New(t), pgqueue.Define("pay", pgqueue.TaskOptions[float64]{})
+	if _, err := pool.Exec(t.Context(), "select pgqueue.enqueue('pay', n) from jsonb_array_elements('[1, 2, 1e-7, 9.90]') n"); err != nil {
+		t.Fatal(err)
+	}
+	if task := RequireEnqueued(t, pool, pay, 1, 2); string(task.Payload) != "1" {
+		t.Errorf("got the task with %s, want that of the first argument", task.Payload)
+	}
+	RequireNotEnqueued(t, pool, pay, 3, 4)
+	for want, require := range map[string]func(t testing.TB){
+		"no task pay with 3 is": func(t testing.TB) { RequireEnqueued(t, pool, pay, 1, 3) },
+		"task pay with 2 is":    func(t testing.TB) { RequireNotEnqueued(t, pool, pay, 3, 2) },
+		"task pay with 1e-7 is": func(t testing.TB) { RequireNotEnqueued(t, pool, pay, 1e-7) },
+		"task pay with 9.9 is":  func(t testing.TB) { RequireNotEnqueued(t, pool, pay, 9.9) },
+	} {
+		if got := failure(t, require); !strings.Contains(got, want) {
+			t.Errorf("the test fails with %q, want %q", got, want)
+		}
+	}
+}
+
 func TestRequireInNamespaces(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -36,7 +36,10 @@ func TestPlaceOrder(t *testing.T) {
 	}()
 	pgqueuetest.RequireEnqueued(t, pool, writeInvoice, Order{ID: 42})
 	pgqueuetest.RequireNotEnqueued(t, pool, sendReminder)
-	pgqueuetest.Drain(t, worker) // runs due tasks, including those they enqueue
+	outcomes := pgqueuetest.DrainWith(t, worker, pgqueuetest.DrainOptions{}) // runs due tasks, including those they enqueue
+	if outcomes.Count(pgqueue.Successful) != 1 {
+		t.Errorf("outcomes: %+v", outcomes)
+	}
 }
 
 // inDatabase calls example with a new database, and fails the test if it returns an error.
