@@ -9,7 +9,9 @@ as $$
 declare
 	v_busy oid[];
 begin
-	if pg_is_in_recovery() or not exists (select from pg_index i where not i.indisvalid) or pgqueue._migrator_pid() is not null then
+	if pg_is_in_recovery() or not pgqueue._can_read_locks() then
+		return;
+	elsif not exists (select from pg_index i where not i.indisvalid) or pgqueue._migrator_pid() is not null then
 		return;
 	end if;
 	v_busy := array(

@@ -1,6 +1,6 @@
 -- Reports privileges in the schema pgqueue that do not come from the grant_* functions, which record their grants in the table role_grant.
 -- The reported privileges are thus those of PUBLIC and those that were granted manually. It also reports roles that are listed in
--- role_grant but have no USAGE on the schema, as after a restore that omitted privileges.
+-- role_grant but have no USAGE on the schema, as after a restore that omitted privileges, and an owner who cannot read pg_locks.
 --
 -- A role's EXECUTE on pending_holder is not reported. _fresh_read calls that function over a dblink connection, and an administrator may
 -- grant it manually to the connection's role, which needs no other function.
@@ -67,5 +67,16 @@ select 'privileges', 'WARNING', null,
 	'`select pgqueue.renew_grants()`'
 from pg_roles r
 where exists (select from pgqueue._grants() g where g.role_name = r.rolname) and not has_schema_privilege(r.oid, 'pgqueue', 'usage')
+having count(*) > 0
+union all
+select 'privileges', 'WARNING', null,
+	format('Role %s, which owns the functions, cannot read pg_locks. It needs that to upgrade the schema, '
+		'to end the transactions of frozen workers, and to check for unfinished upgrades and invalid indexes.', current_user),
+	'As a superuser: ' || string_agg(format('`grant %s to %I`', n.privilege, current_user), ', ' order by n.privilege)
+from (values
+	('select on pg_locks', has_table_privilege('pg_locks', 'select')),
+	('execute on function pg_lock_status()', has_function_privilege('pg_lock_status()', 'execute'))
+) n (privilege, held)
+where not n.held
 having count(*) > 0
 $$;

@@ -1,21 +1,22 @@
 -- Reports an upgrade that has stopped partway, from the functions that each phase leaves (see sql/README.md). One that is still running is
--- no problem. A standby cannot tell the two apart.
+-- no problem. A standby cannot tell the two apart, nor can an owner from whom the locks are hidden.
 create or replace function pgqueue._diagnose_upgrade()
 returns setof pgqueue.finding
 language plpgsql
 stable
 as $$
 declare
-	v_migrator constant integer := pgqueue._migrator_pid();
+	v_migrator integer;
 	v_extension constant boolean := exists (select from pg_extension e where e.extname = 'pgqueue');
 	v_barrier boolean;
 	v_steps text;
 	v_retired boolean;
 	v_blockers text;
 begin
-	if pg_is_in_recovery() then
+	if pg_is_in_recovery() or not pgqueue._can_read_locks() then
 		return;
 	end if;
+	v_migrator := pgqueue._migrator_pid();
 	select bool_or(p.proname = '_upgrade_barrier'), string_agg(substring(p.proname from '^_after_(.*)'), ', ' order by p.proname),
 		bool_or(p.proname ~ '^_retired_' and not v_extension
 			and not exists (select from pg_depend d where d.refclassid = 'pg_proc'::regclass and d.refobjid = p.oid))
