@@ -38,7 +38,8 @@ var (
 	// ErrInvalidState (PQ009): the state of the task or lease does not allow the operation.
 	ErrInvalidState = errors.New("invalid state")
 	// ErrRace (40001, constraint unique_enqueue_race): a concurrent transaction took or changed one of the request's keys, and the caller's
-	// transaction cannot see the change. Nothing was written. Retry the transaction.
+	// transaction cannot see the change. Nothing was written. Retry the transaction. At SERIALIZABLE, unrelated keys can conflict too, and
+	// the commit can fail with a 40001 that is not ErrRace; see docs/reference/isolation.md for a loop that handles both.
 	ErrRace = errors.New("unique enqueue race")
 	// ErrInvalidArgument (22023, 22004, 22P02, 22P05): an argument is invalid.
 	//

@@ -265,3 +265,28 @@ func (s *isolationEnv) checkRace(cell isolationCell, form string, got EnqueueRes
 		s.t.Fatalf("the cause of %s is %s, want %s", Show(got.Receipt), cause, cell.cause)
 	}
 }
+
+// I5: at SERIALIZABLE, transactions can conflict although their keys differ. The message must not claim that another one wrote the key.
+func TestI5_UnrelatedKeysAtSerializable(t *testing.T) {
+	NotOnCitus(t, "a node may report the conflict only at the commit")
+	t.Parallel()
+	e := NewEnv(t)
+	for _, call := range []string{
+		"select pgqueue.enqueue('single', active_key => $1, namespace => $2)",
+		"select pgqueue.enqueue('window', window_key => $1, window_length => '1 hour', namespace => $2)",
+		"select pgqueue.enqueue_many(jsonb_build_array(jsonb_build_object('task_name', 'batch', 'active_key', $1::text)), namespace => $2)",
+	} {
+		ours, other := e.OpenTransaction(t, Serializable), e.OpenTransaction(t, Serializable)
+		for key, conn := range map[string]gen.DB{"a": ours, "b": other} {
+			// Whether the keys share an index page depends on earlier tests, so read all tasks to be sure of a conflict.
+			Exec(t, conn, "select count(*) from pgqueue.task_view")
+			Exec(t, conn, call, key, e.NS)
+		}
+		Exec(t, other, "commit")
+		failed := WantError(t, ErrorOf(ours.Exec(t.Context(), call, "c", e.NS)), "40001")
+		if strings.Contains(failed.Message, "by another transaction") {
+			t.Errorf("%s: %s", call, failed.Message)
+		}
+		Exec(t, ours, "rollback")
+	}
+}

@@ -16,6 +16,10 @@
 -- in the receipt. In those cases this function delegates to _guarded_enqueue, which calls it again inside an exception block. On a standby
 -- it also delegates to _guarded_enqueue, which raises an error.
 --
+-- Step 2 must read a key before inserting it, although that read makes unrelated keys conflict at SERIALIZABLE. If the holder has finished
+-- since the snapshot, its key's row is gone, and an insert would succeed. A caller whose snapshot shows the work as not done would then
+-- enqueue it again, which I3 forbids.
+--
 -- PL/pgSQL compiles each expression again in every transaction that reaches it, so even a simple expression added here can slow down every
 -- enqueue. Measure changes with bench/instructions.
 create or replace function pgqueue._enqueue(

@@ -52,7 +52,15 @@ begin
 				v_timeout_ms := least(4 * v_timeout_ms, 1000);
 			when serialization_failure or unique_violation then
 				get stacked diagnostics v_context = pg_exception_context;
-				return pgqueue._race_error(pgqueue._race_cause(v_context), p_request.task_name, p_request.active_key, sqlerrm);
+				v_receipt := pgqueue._race_error(pgqueue._race_cause(v_context), p_request.task_name, p_request.active_key, sqlerrm);
+				-- The read/write conflicts of SERIALIZABLE have this detail in every language. They do not tell whether the key has
+				-- changed, so the cause, on which callers may branch, then only says what the enqueue was doing.
+				get stacked diagnostics v_context = pg_exception_detail;
+				if starts_with(v_context, 'Reason code:') then
+					v_receipt.error_message := 'unique_enqueue_race: this SERIALIZABLE transaction conflicts with another, '
+						'whose keys may be different: ' || sqlerrm;
+				end if;
+				return v_receipt;
 		end;
 	end loop;
 	if v_receipt.error_detail ->> 'fresh_read_key' is not null then

@@ -4,7 +4,6 @@ package excerpts_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -95,18 +94,20 @@ func TestTransactions(t *testing.T) {
 			_, err := sendInvoice.EnqueueTx(ctx, client, tx, SendInvoice{OrderID: 44})
 			return err
 		})
-		must(t, err)
-		for range 5 {
-			err = pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(tx pgx.Tx) error {
-				_, err := sendInvoice.EnqueueTx(ctx, client, tx, SendInvoice{OrderID: 42})
-				return err
-			})
-			if !errors.Is(err, pgqueue.ErrRace) {
-				break
+		wantRows(t, pool, "select active_key from pgqueue.task_view", "(order:44)")
+		return err
+	})
+}
+
+func TestDeduplication(t *testing.T) {
+	inDatabase(t, func(ctx context.Context, _ *pgxpool.Pool, client *pgqueue.Client) error {
+		for _, want := range []pgqueue.Disposition{pgqueue.Created, pgqueue.Reused} {
+			receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42})
+			if err != nil || receipt.Disposition != want {
+				t.Fatalf("got %s and the error %v, want %s", receipt.Disposition, err, want)
 			}
 		}
-		wantRows(t, pool, "select active_key from pgqueue.task_view", "(order:42) (order:44)")
-		return err
+		return nil
 	})
 }
 
