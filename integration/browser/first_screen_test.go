@@ -96,3 +96,25 @@ func TestBrowser_TaskRows(t *testing.T) {
 	s.expect("a filter in use is not folded away", "document.querySelector('[name=fairness]').checkVisibility()")
 	s.checkConsoleEmpty()
 }
+
+// Keys often differ only at their end, so a row shows that on the key's one line. What is cut is in a tooltip.
+func TestBrowser_TaskKeys(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.do("set the size", chromedp.EmulateViewport(1366, 768))
+	for key, whole := range map[string]bool{"590 + i": true, "gen_random_uuid()": true, `repeat('<a href="x"> ', 30) || i || ')'`: false} {
+		s.exec(`select pgqueue.delete_namespace(namespace => 'default')`)
+		s.exec(`select pgqueue.enqueue('send_invoice', jsonb_build_object('url', repeat('long/', 25), 'delivery_id', i),
+			active_key => 'order:' || ` + key + `) from generate_series(1, 12) i`)
+		s.open("/tasks")
+		s.expect("all tasks are visible", onScreen("#found .key, #found time"))
+		s.expect("each key has one line, with its end: "+key, fmt.Sprintf(`[...document.querySelectorAll('#found .key')].every((cell) => {
+			const range = document.createRange();
+			range.selectNodeContents(cell);
+			const text = range.getBoundingClientRect(), box = cell.getBoundingClientRect();
+			return text.height < 28 && text.right <= box.right && text.left >= box.left === %t && cell.title === cell.textContent;
+		})`, whole))
+		s.expect("the tooltip has the last argument", "JSON.parse(document.querySelector('#found .payload').title).delivery_id")
+	}
+	s.shows("Cancel running…")
+	s.checkConsoleEmpty()
+}

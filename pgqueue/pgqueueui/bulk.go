@@ -366,6 +366,8 @@ func bulkLinks(search url.Values, filter pgqueue.TaskFilter) (all []link) {
 		search.Set("do", a.Name)
 		if a.Name == "run" && len(filter.Statuses) == 0 {
 			a.Label = "Run retrying now"
+		} else if a.Name == "cancel" && search.Get("workflow") == "" {
+			a.Label = "Cancel running"
 		}
 		awaited := filter.AwaitedSignal != "" && (a.Name == "signal" || a.Name == "timeout")
 		all = append(all, link{Label: a.Label, URL: "sweeps?" + search.Encode(), Rare: a.Rare && !awaited})
