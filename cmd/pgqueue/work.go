@@ -53,6 +53,7 @@ includes those that have left its process group. A daemon, which has its own
 session, outlives a command that exits by itself unless --kill-daemons is set.
 One started with "prlimit --locks=unlimited setsid" always survives.
 
+After a signal, the worker exits with 0 if every running command could finish.
 If the worker is killed, so are its commands. Other workers reclaim its tasks
 when its lease expires.
 
@@ -188,7 +189,7 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	if err != nil {
 		return err
 	}
-	h := &workHandler{app: a, runner: runner, storeResult: o.result}
+	h := &workHandler{app: a, runner: runner, storeResult: o.result, stopping: func() bool { return ctx.Err() != nil }}
 	pgqueue.HandleOther(w, h.run)
 
 	start := time.Now()
@@ -201,8 +202,8 @@ func (a *app) work(ctx context.Context, c *pgqueue.Client, o workOptions, listen
 	if a.json {
 		err = errors.Join(err, a.printJSON(map[string]any{"summary": s}))
 	}
-	if err == nil && ctx.Err() != nil && s.Interrupted > 0 {
-		err = fmt.Errorf("%s interrupted", plural(s.Interrupted, "command"))
+	if n := h.undrained.Load(); err == nil && n > 0 {
+		err = fmt.Errorf("%s interrupted", plural(n, "command"))
 	}
 	return err
 }

@@ -22,8 +22,11 @@ type workHandler struct {
 	app         *app
 	runner      *shell.Runner
 	storeResult bool
+	stopping    func() bool // whether the worker has been told to stop
 
 	completed, failed, discarded, interrupted atomic.Int64
+	// undrained counts the commands that were interrupted while the worker was stopping.
+	undrained atomic.Int64
 }
 
 func (h *workHandler) summary() workSummary {
@@ -53,6 +56,9 @@ func (h *workHandler) run(ctx context.Context, t *task) error {
 	case errors.Is(cause, pgqueue.ErrShutdown) || errors.Is(cause, pgqueue.ErrLeaseLost):
 		out.Outcome = "broken_off"
 		h.interrupted.Add(1)
+		if h.stopping() {
+			h.undrained.Add(1)
+		}
 	default:
 		if text := stderr.text(); text != "" {
 			err = fmt.Errorf("%w: %s", err, text)
