@@ -53,7 +53,8 @@ counts the lines that will not run, such as REUSED ones.
 With --replace-originals, the lines must come from pgqueue export --with-origin.
 One transaction replaces their tasks, as pgqueue copy does. If any line would
 not run, nothing changes, and the exit code is 1. The file is held in memory,
-and is limited to 250,000 tasks and 256 MiB.`
+and is limited to 250,000 tasks and 256 MiB as jsonb, which can be several times
+the size of the text.`
 
 // enqueueOptions holds the flags of pgqueue enqueue.
 type enqueueOptions struct {

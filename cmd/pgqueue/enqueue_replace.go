@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -51,8 +52,8 @@ func measuredRecords(in io.Reader) iter.Seq2[parse.Record, error] {
 		size := 0
 		for record, err := range parse.Records(in) {
 			if size += storedSize(record.JSON); err == nil && (size > maxReplacementBytes || len(records) == maxReplacements) {
-				err = fmt.Errorf("line %d: --replace-originals takes at most %d tasks and %d MiB, so split the file; nothing was changed",
-					record.Line, maxReplacements, maxReplacementBytes>>20)
+				err = fmt.Errorf("line %d: --replace-originals takes at most %d tasks and %d MiB as jsonb, which can be several times "+
+					"the size of the text, so split the file; nothing was changed", record.Line, maxReplacements, maxReplacementBytes>>20)
 			}
 			if err != nil {
 				yield(record, err)
@@ -69,24 +70,13 @@ func measuredRecords(in io.Reader) iter.Seq2[parse.Record, error] {
 	}
 }
 
-// storedSize estimates the size of JSON text as jsonb from below, so that no file is refused that the database would accept. It counts an
-// escape as one byte, and leaves out the spaces between values.
-func storedSize(text []byte) (size int) {
-	inString := false
-	for i := 0; i < len(text); i++ {
-		switch c := text[i]; {
-		case c == '"':
-			inString = !inString
-		case c == '\\' && i+1 < len(text) && text[i+1] == 'u':
-			i += len(`u0000`)
-		case c == '\\':
-			i++
-		case c <= ' ' && !inString:
-			continue
-		}
-		size++
+// storedSize estimates the size of a line as jsonb from below, so that no file is refused that the database would accept. It leaves out the
+// names of a line's fields, because those that are not set are not sent. An invalid line counts too, because it is also held in memory.
+func storedSize(line []byte) int {
+	if size, ok := jsonb.StoredValues(line); ok {
+		return size
 	}
-	return size
+	return len(line)
 }
 
 // itemsInError matches the parts of an error of replace_originals that name items or an original.

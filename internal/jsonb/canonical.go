@@ -78,13 +78,7 @@ func appendString(out []byte, s string) []byte {
 
 func (p printer) appendNumber(out []byte, number string) []byte {
 	number, negative := strings.CutPrefix(number, "-")
-	exponent := 0
-	if e := strings.IndexAny(number, "eE"); e >= 0 {
-		exponent, _ = strconv.Atoi(number[e+1:]) // it fits, because jsonb can store the number
-		number = number[:e]
-	}
-	integer, fraction, _ := strings.Cut(number, ".")
-	digits, scale := strings.TrimLeft(integer+fraction, "0"), len(fraction)-exponent
+	digits, scale := splitNumber(number)
 	if digits != "" {
 		digits += strings.Repeat("0", max(-scale, 0))
 		if negative {
@@ -93,7 +87,7 @@ func (p printer) appendNumber(out []byte, number string) []byte {
 	}
 	scale = max(scale, 0)
 	digits = strings.Repeat("0", max(scale+1-len(digits), 0)) + digits
-	integer, fraction = digits[:len(digits)-scale], digits[len(digits)-scale:]
+	integer, fraction := digits[:len(digits)-scale], digits[len(digits)-scale:]
 	if p.trimZeros {
 		fraction = strings.TrimRight(fraction, "0")
 	}
@@ -101,4 +95,15 @@ func (p printer) appendNumber(out []byte, number string) []byte {
 		out = append(append(out, '.'), fraction...)
 	}
 	return out
+}
+
+// splitNumber returns the digits of an unsigned JSON number without leading zeros, and the power of ten by which to divide them.
+func splitNumber(number string) (digits string, scale int) {
+	exponent := 0
+	if e := strings.IndexAny(number, "eE"); e >= 0 {
+		exponent, _ = strconv.Atoi(number[e+1:]) // it fits if jsonb can store the number
+		number = number[:e]
+	}
+	integer, fraction, _ := strings.Cut(number, ".")
+	return strings.TrimLeft(integer+fraction, "0"), len(fraction) - exponent
 }
