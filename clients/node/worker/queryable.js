@@ -65,5 +65,6 @@ function adapt(db) {
     };
   }
   throw new InvalidArgumentError(
-    'db must be a client or pool of pg, or a transaction or instance of postgres.js, TypeORM, Sequelize, Knex, Kysely or Drizzle');
+    'db must be a client or pool of pg, or a transaction or instance of postgres.js, TypeORM, Sequelize, Knex, Kysely or Drizzle'
+    + '; for another library, such as Prisma, pass { query: (text, values) => rows }');
 }

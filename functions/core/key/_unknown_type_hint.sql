@@ -12,6 +12,6 @@ select case
 			select from (select t.name from pgqueue.task t where t.namespace = p_namespace order by t.id desc limit 5000) n
 			where n.name = p_task_name)
 	then ''
-	else format(' Check the name. Task type %s is not declared, and no recent task uses it.', to_jsonb(p_task_name))
+	else format(' Task type %s is not declared, and none of the newest 5000 tasks has that name.', to_jsonb(p_task_name))
 end
 $$;
