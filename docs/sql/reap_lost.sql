@@ -5,4 +5,4 @@ select pgqueue.claim(:'lease', max_tasks => 2);
 set example.later = '1 minute';
 -- example
 -- A worker has missed heartbeats for a minute. One of its two tasks was on its last attempt.
-select * from pgqueue.reap_lost();
+select * from pgqueue.reap_lost();   -- repeat until it returns zeros

@@ -5,4 +5,6 @@ select * from pgqueue.save_step(:'id', :lease_number, 'charge', '"ch_1"');
 select * from pgqueue.await_signal(:'id', :lease_number, 'paid', timeout => '1 hour');
 select pgqueue.snooze(:'id', :lease_number, '1 hour');
 -- example
-select outcome from pgqueue.time_out_signals((select task_ids from pgqueue.find_tasks(awaited_signal => 'paid')), 'paid');
+-- Until next_id is null, repeat with before => next_id.
+select (select count(*) from pgqueue.time_out_signals(f.task_ids, 'paid') where outcome = 'CHANGED') as timed_out, f.next_id
+from pgqueue.find_tasks(awaited_signal => 'paid', max_tasks => 10000, time_limit => '1 minute') f;

@@ -33,9 +33,10 @@ with recent as not materialized (
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted,
 		n.name, n.permanent, e.error),
-	format('`select t.id, t.last_error from pgqueue.find_tasks(%L, %L, namespace => %L) f, pgqueue.list_tasks(f.task_ids, %3$L) t` lists ',
-		case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{READY,DISCARDED}' else '{READY}' end, n.name, p_namespace)
-	|| case n.permanent
+	pgqueue._bulk_command('list',
+		case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
+		n.name, p_namespace)
+	|| ' lists ' || case n.permanent
 		when 0 then case when n.unretried then
 			'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
 			else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end

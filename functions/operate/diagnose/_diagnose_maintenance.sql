@@ -37,7 +37,8 @@ begin
 		format('%s stopped sending heartbeats%s %s ago, and the running tasks have not been reclaimed.',
 			case l.expired when 1 then '1 worker' else l.expired || ' workers' end, case when l.expired > 1 then ', the first' end,
 			pgqueue._format_duration(p_now - l.since)),
-		'`select pgqueue.reap_lost()`. Workers do this automatically. Without them, schedule pgqueue.maintain(), for example with pg_cron.'
+		'`select pgqueue.reap_lost()`, until it reclaims nothing. Workers do this automatically. '
+		'Without them, schedule pgqueue.maintain(), for example with pg_cron.'
 	from (
 		select count(*) as expired, min(e.expires_at) as since
 		from pgqueue.lease e
