@@ -59,7 +59,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n       `pgqueue retry --status FAILED,LOST --name spent`.",
 		" `pgqueue pause --name spent`.",
 		" `pgqueue edit`.\n",
-		"\n    -> `pgqueue tasks --status READY --name waiting` lists the waiting tasks",
+		"\n    -> `pgqueue tasks --status RETRYING --name waiting` lists the waiting tasks",
 		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
 		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
