@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from itertools import product
@@ -11,11 +11,13 @@ from unittest.mock import patch
 
 from asgiref.sync import SyncToAsync, sync_to_async
 from django.db import DataError, OperationalError, connections, transaction
+from psycopg.sql import SQL
 
 import leftovers
 import worker as pgqueue
 from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
+from worker.patches.django_reuse import blocks_others
 from worker.shared_threads import EXECUTOR_SIZE
 
 WAITING = "select count(*) from pg_locks where locktype = 'advisory' and objid = %s and not granted"
@@ -54,8 +56,8 @@ class Threads(Queue):
         return not self.state(task_id).startswith(("READY", "RUNNING"))
 
     @contextmanager
-    def working(self, *handlers):
-        with super().working(*handlers) as worker:
+    def working(self, *handlers, **options):
+        with super().working(*handlers, **options) as worker:
             self.workers = [worker]
             yield worker
 
@@ -104,7 +106,7 @@ class Threads(Queue):
         self.assertEqual(len(pids), 1)
         with self.working(fan_out):
             pids |= {pid for _ in range(5) for pid in self.run_task("fan_out")}
-        self.assertLessEqual(len(pids), 2 + EXECUTOR_SIZE)
+        self.assertLessEqual(len(pids), 1 + 2 * EXECUTOR_SIZE)  # each thread uses two databases
         connections["pooled"].close_pool()
         self.eventually(lambda: not self.alive(pids))
 
@@ -127,6 +129,58 @@ class Threads(Queue):
 
         self.assertEqual(len(pids := asyncio.run(main())), 2)
         self.eventually(lambda: not self.alive(pids))
+
+    def test_the_lifespan_keeps_its_sessions_and_leaves_the_pool_to_the_tasks(self):
+        async def through_all(sql):
+            return [await route(partial(fetch, sql, "pooled")) for route in (leftovers.to_thread, leftovers.orm_thread)]
+
+        @asynccontextmanager
+        async def lifespan():
+            await through_all(f"select pg_advisory_lock_shared({key})")
+            yield
+            unlocked.extend(await through_all(unlock))
+
+        async def handler(_):
+            return await through_all(unlock)
+
+        key, unlocked = self.value("select pg_backend_pid()"), []
+        unlock = f"select pg_advisory_unlock_shared({key})"
+        with patch("worker.shared_threads.MAX_HELD", 1), self.working(handler, lifespan=lifespan):
+            self.assertEqual(self.run_task("handler"), [False, False])
+        self.assertEqual(unlocked, [True, True])
+
+    def test_only_the_connections_that_an_initializer_has_opened_stay_with_their_thread(self):
+        @asynccontextmanager
+        async def lifespan():
+            executor = ThreadPoolExecutor(1, initializer=fetch, initargs=[change])
+            asyncio.get_running_loop().set_default_executor(executor)
+            yield
+            executor.submit(connections.close_all)
+
+        async def handler(_):
+            paths = [await asyncio.to_thread(fetch, "show search_path", alias) for alias in ("default", "pooled")]
+            await asyncio.to_thread(fetch, change, "pooled")
+            return [path == "tenant" for path in paths]
+
+        change = "select set_config('search_path', 'tenant', false)"
+        with self.working(handler, lifespan=lifespan):
+            self.assertEqual([self.run_task("handler") for _ in range(2)], [[True, False]] * 2)
+
+    def test_the_threads_of_a_tasks_loop_use_the_pool_only_beyond_the_limit(self):
+        def is_pooled():
+            pooled = bool(connections["pooled"].pool)
+            together.wait(PATIENCE)
+            return pooled
+
+        async def fan_out():
+            return sorted(await asyncio.gather(*(asyncio.to_thread(is_pooled) for _ in range(3))))
+
+        def handler(_):
+            return asyncio.run(fan_out())
+
+        together = threading.Barrier(3)
+        with patch("worker.shared_threads.MAX_HELD", 2), self.working(handler):
+            self.assertEqual([self.run_task("handler") for _ in range(2)], [[False, False, True]] * 2)
 
     def test_a_task_keeps_its_connection_from_call_to_call(self):
         async def handler(_):
@@ -323,23 +377,64 @@ class Threads(Queue):
                 self.run_task("handler")
         self.assertEqual(len(threads), 1)
 
+    def test_a_queued_call_waits_for_asgirefs_thread_unless_its_task_holds_up_another(self):
+        def check(*args):
+            blocks = blocks_others(*args)
+            checked.set()
+            return blocks
+
+        async def main():
+            await sync_to_async(fetch)("select pg_advisory_lock(pg_backend_pid())")
+            Context().run(SyncToAsync.single_thread_executor.submit, free.wait, PATIENCE)
+            checked.clear()
+            cancelled, kept = (asyncio.create_task(note()) for _ in range(2))
+            self.assertTrue(await asyncio.to_thread(checked.wait, PATIENCE))
+            cancelled.cancel()
+            await asyncio.wait([cancelled])
+            await asyncio.sleep(0)  # the cancellation reaches the executor
+            free.set()
+            await kept
+
+        def handler(_):
+            asyncio.run(main())
+
+        checked, free, threads = threading.Event(), threading.Event(), []
+        note = sync_to_async(lambda: threads.append(threading.current_thread()))
+        with patch("worker.shared_threads.blocks_others", check), self.working(handler):
+            self.run_task("handler")
+        self.assertEqual(threads, [asyncio.run(sync_to_async(threading.current_thread)())])
+
     def test_a_block_that_catches_an_error_fails_only_if_it_may_have_written(self):
         def handler(task):
             try:
                 with transaction.atomic(), connections["default"].cursor() as cursor:
                     for statement in task.payload:
-                        cursor.execute(statement)
+                        cursor.execute(SQL(statement[0]) if isinstance(statement, list) else statement)
                     with suppress(DataError):
                         cursor.execute("select 1 / 0")
             except transaction.TransactionManagementError:
                 return "failed"
             return "ended"
 
-        reads = ["set local lock_timeout = '1s'", 'SELECT 1 AS "a" FROM "pg_class" LIMIT 1']
-        writes = ["create temp table lost ()"], ["SELECT pg_notify('lost', '')", *reads]
+        reads = [
+            "set local lock_timeout = '1s'",
+            'SELECT 1 AS "a" FROM "pg_class" LIMIT 1',
+            "select max(oid), pg_try_advisory_xact_lock(1), set_config('app.tenant', '; insert into', true) from pg_am",
+            "-- a comment\nwith one as (values (1)) select * from one;",
+            ["select id from pgqueue.task_live where false for update"],
+            "select * from pgqueue.list_queues()",
+        ]
+        writes = [
+            ["create temp table lost ()"],
+            ["SELECT pg_notify('lost', '')", *reads],
+            [["select pgqueue.enqueue('lost')"]],
+            ["select 1 into temp lost"],
+            ["select 1; create temp table lost ()"],
+            ["with t as (update pgqueue.task_live set priority = 1 where false) select 1"],
+        ]
         with self.working(handler):
             outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
-        self.assertEqual(outcomes, ["ended", "ended", "failed", "failed"])
+        self.assertEqual(outcomes, ["ended"] * 2 + ["failed"] * len(writes))
 
     def test_the_applications_executor_keeps_its_connections(self):
         def handler(_):

@@ -1,8 +1,9 @@
 """Keeps Django's connections apart in the threads of asyncio and asgiref, which serve one task after another.
 
-A call in such a thread gets its task's connections in place of the thread's. They are released when the task ends, or
-when a call of another task needs room. Whoever uses or releases them first takes them under the lock, so no two
-threads have them at once. This module does not import Django.
+A call in such a thread gets its task's connections in place of the thread's, and they are released when the task ends.
+Only where Django promises no particular session, as in to_thread, can they be released earlier to make room. Whoever
+uses or releases them first takes them under the lock, so no two threads have them at once. This module does not import
+Django.
 """
 
 import asyncio
@@ -10,8 +11,8 @@ import os
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
-from concurrent.futures import Executor, Future, ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from concurrent.futures import Executor, Future
+from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
@@ -19,10 +20,19 @@ from typing import Any, TypeVar
 from weakref import WeakKeyDictionary, ref
 
 from .database import Database
-from .django_connections import ByAlias, close_connection, connected, replace_connections
+from .django_connections import ByAlias, close_connection, connected, replace_connections, thread_connections
 from .kept_sessions import KeptSessions
-from .patches.django_guards import preparing_connections
-from .patches.django_reuse import before_close, connect_through, connects_as_django, track_cursors, unpooled
+from .patches.django_guards import loop_preparer, preparing_connections
+from .patches.django_reuse import (
+    before_close,
+    blocks_others,
+    close_with_thread,
+    connect_through,
+    connects_as_django,
+    track_cursors,
+    unpooled,
+)
+from .sensitive_calls import SensitiveCalls
 
 T = TypeVar("T")
 # The limits for each kind of call. Beyond the first, a call takes the place of another task's additional connections,
@@ -33,19 +43,21 @@ MAX_HELD = max(16, EXECUTOR_SIZE)
 
 @dataclass(eq=False)
 class Owner:
-    """A task, or an event loop whose task is unknown. A loop stands for all tasks that were running at one call."""
+    """A task, the application, or an event loop whose task is unknown.
+
+    A loop stands for all tasks that were running at one call.
+    """
 
     threads: "SharedThreads"
     tasks: list[object]
     loop: ref[asyncio.AbstractEventLoop] | None = None
-    orm_thread: Executor | None = None
-    turn: "threading.Lock" = field(default_factory=threading.Lock)  # a call may still be queued in asgiref's thread
+    sensitive_calls: SensitiveCalls | None = None
 
     @property
     def ended(self) -> bool:
         if self.loop and ((loop := self.loop()) is None or loop.is_closed()):
             return True
-        return self.threads.tasks.isdisjoint(self.tasks)
+        return self is not self.threads.application and self.threads.tasks.isdisjoint(self.tasks)
 
 
 @dataclass(eq=False)
@@ -63,14 +75,22 @@ class Held:
     def is_abandoned(self) -> bool:
         return (owner := self.owner()) is None or (owner.ended and not self.any(is_in_use))
 
+    def can_make_room(self) -> bool:
+        owner = self.owner()
+        is_promised = owner and not owner.ended and (self.sensitive or owner is owner.threads.application)
+        return not (self.busy or is_promised or self.any(is_in_use))
+
 
 _current: ContextVar[Owner | None] = ContextVar("pgqueue.owner", default=None)
 _workers: list["SharedThreads"] = []
 
 
 class SharedThreads:
-    def __init__(self, db: Database) -> None:
-        self._db, self._lock = db, threading.Lock()
+    def __init__(self, db: Database, in_workers_loop: Callable[[], bool]) -> None:
+        self._db, self.in_workers_loop = db, in_workers_loop
+        self._lock = threading.RLock()  # the garbage collector can connect while it is held
+        self.application = Owner(self, [])  # of what runs in that loop outside any task, such as the lifespan
+        self._loop_threads: set[threading.Thread] = set()
         self._held: list[Held] = []  # the most recently used is last
         self.loops: WeakKeyDictionary[asyncio.AbstractEventLoop, Owner] = WeakKeyDictionary()
         self.tasks: set[object] = set()  # a token for each that is running
@@ -92,24 +112,27 @@ class SharedThreads:
     def task_scope(self) -> Iterator[None]:
         self.tasks.add(task := object())
         token = _current.set(owner := Owner(self, [task]))
+        preparer = loop_preparer.set(self._prepare_for_loop)
         try:
             yield
         finally:
+            loop_preparer.reset(preparer)
             _current.reset(token)
             self.tasks.remove(task)
+            owner.sensitive_calls = None  # or whatever keeps the task's context would keep a thread
             self._release(lambda held: held.owner() is owner or held.is_abandoned())
 
     def submit(self, owner: Owner, executor: Executor, sensitive: bool, function: Callable[[], T]) -> Future[T]:
-        """A task leaves asgiref's one thread once a transaction spans its calls.
-
-        Otherwise a call that waits there for one of its locks would keep it from ending.
-        """
-        if sensitive:
-            with self._lock:
-                if owner.orm_thread is None and any(held.any(is_in_transaction) for held in self._idle(owner, True)):
-                    owner.orm_thread = ThreadPoolExecutor(1)
-            executor = owner.orm_thread or executor
-        return executor.submit(self._call, owner, sensitive, function)
+        call = partial(self._call, owner, sensitive, has_initializer(executor), function)
+        if not sensitive:
+            return executor.submit(call)
+        with self._lock:
+            if (calls := owner.sensitive_calls) is None:
+                tests = is_in_transaction, partial(blocks_others, self._db)
+                calls = owner.sensitive_calls = SensitiveCalls(
+                    *(partial(self._test, ref(owner), test) for test in tests)
+                )
+        return calls.submit(executor, call)
 
     def check_open_blocks(self, owner: Owner, check: Callable[[list[Any]], T | None]) -> T | None:
         """Returns what check finds on the connections with an atomic() that a call has left open. Releases them."""
@@ -119,15 +142,31 @@ class SharedThreads:
             self._sessions.release(held.connections.values())
         return found
 
-    def _call(self, owner: Owner, sensitive: bool, function: Callable[[], T]) -> T:
-        with owner.turn if sensitive else nullcontext(), preparing_connections(partial(self._prepare, sensitive)):
-            late, held = owner.loop is not None or owner.ended, self._take(owner, sensitive)
-            threads_own = replace_connections(held.connections)
+    def _call(self, owner: Owner, sensitive: bool, initialized: bool, function: Callable[[], T]) -> T:
+        """With initialized, the connections that the thread already has stay in place."""
+        with preparing_connections(self._prepare), self._holding(owner, sensitive) as held:
+            staying = thread_connections() if initialized else {}
+            threads_own = replace_connections(staying | held.connections)
             try:
                 return function()
             finally:
-                held.connections = replace_connections(threads_own)
-                self._put(held, owner, late)
+                used = replace_connections(threads_own)
+                held.connections = {alias: used[alias] for alias in used if used[alias] is not staying.get(alias)}
+
+    def _test(self, owner_ref: ref[Owner], test: Callable[[Any], bool]) -> bool:
+        """Whether test holds for a connection of the owner's thread-sensitive calls."""
+        owner = owner_ref()
+        assert owner  # its queued call refers to it
+        with self._holding(owner, True) as held:
+            return held.any(test)
+
+    @contextmanager
+    def _holding(self, owner: Owner, sensitive: bool) -> Iterator[Held]:
+        late, held = owner.loop is not None or owner.ended, self._take(owner, sensitive)
+        try:
+            yield held
+        finally:
+            self._put(held, owner, late)
 
     def _idle(self, owner: Owner, sensitive: bool) -> list[Held]:
         return [held for held in self._held if held.owner() is owner and held.sensitive == sensitive and not held.busy]
@@ -150,8 +189,8 @@ class SharedThreads:
         for connection in held.connections.values():
             if not connection.allow_thread_sharing:
                 connection.inc_thread_sharing()
-            if connection.connection and is_unwanted(connection) and not is_in_use(connection):
-                close_connection(connection)
+            if connection.connection and is_lost(connection) and not is_in_use(connection):
+                close_connection(connection)  # or the next call would fail too
         with self._lock:
             self._held.remove(held)
             if self.pid and (not owner.ended or (late and held.any(is_in_use))):
@@ -172,19 +211,31 @@ class SharedThreads:
         while held := self._pop(matches):
             self._sessions.release(held.connections.values())
 
-    def _prepare(self, sensitive: bool, connection: Any) -> Any:
+    def _prepare(self, connection: Any) -> Any:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
-        Thread-sensitive calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
+        The calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
         """
         pooled = bool(getattr(connection, "pool", None))
-        if pooled and sensitive:
+        if pooled:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
-        if connection.vendor == "postgresql" and (sensitive or not pooled) and connects_as_django(connection):
+        if connection.vendor == "postgresql" and connects_as_django(connection):
             connect_through(connection, self._sessions.take)
             if pooled:
                 before_close(connection, self._sessions.keep)
+        return connection
+
+    def _prepare_for_loop(self, connection: Any) -> Any:
+        """The threads of a task's own event loop avoid the pool too. Beyond MAX_HELD, it has to limit their number."""
+        if self.pid != os.getpid() or not getattr(connection, "pool", None):
+            return connection
+        with self._lock:
+            threads = {thread for thread in self._loop_threads if thread.is_alive()} | {threading.current_thread()}
+            if len(threads) > MAX_HELD:
+                return connection
+            self._loop_threads = threads
+        close_with_thread(connection := self._prepare(connection))
         return connection
 
 
@@ -192,24 +243,29 @@ def replaceable(peers: list[Held]) -> Held | None:
     counts = Counter(held.owner() for held in peers)
     additional = [held for held in peers if counts[held.owner()] > 1] if len(peers) >= EXECUTOR_SIZE else []
     candidates = additional + (peers if len(peers) >= MAX_HELD else [])
-    return next((held for held in candidates if not (held.busy or held.any(is_in_use))), None)
+    return next((held for held in candidates if held.can_make_room()), None)
 
 
 def current_owner() -> Owner | None:
     """A thread that a task has started does not know that task, so its event loop stands in for it."""
     owner, loop = _current.get(), asyncio._get_running_loop()
     if owner is None and loop and threading.current_thread() is not threading.main_thread():
-        for threads in _workers[:1]:
+        owner = next((threads.application for threads in _workers if threads.in_workers_loop()), None)
+        for threads in [] if owner else _workers[:1]:
             owner = threads.loops.setdefault(loop, Owner(threads, [], ref(loop)))
             if owner.ended:
                 owner.tasks = list(threads.tasks)
     return owner if owner and owner.threads.pid == os.getpid() else None  # after a fork, the sessions are the parent's
 
 
-def is_unwanted(connection: Any) -> bool:
-    """Other threads may be waiting for a session of the pool, and a lost one would fail the next call too."""
-    lost = connection.vendor == "postgresql" and connection.connection.closed
-    return bool(lost or getattr(connection, "pool", None))
+def has_initializer(executor: Executor) -> bool:
+    if create_context := getattr(executor, "_create_worker_context", None):  # since Python 3.14
+        return bool(getattr(create_context(), "initializer", None))
+    return bool(getattr(executor, "_initializer", None))
+
+
+def is_lost(connection: Any) -> bool:
+    return bool(connection.vendor == "postgresql" and connection.connection.closed)
 
 
 def is_in_use(connection: Any) -> bool:

@@ -88,7 +88,7 @@ class Worker:
         self._vitals = Vitals(config)
         self._active = False
         self._names = NameCheck()
-        self._threads = SharedThreads(self._db)
+        self._threads = SharedThreads(self._db, lambda: self._loop.is_current())
 
     def health(self) -> Health:
         """Reports the worker's state without calling the database. Any thread may call it."""

@@ -50,6 +50,7 @@ def closing_connections(function, *args):
 def skip_if_locked():
     with transaction.atomic(), suppress(OperationalError):
         Order.objects.count()
+        query.call("select max(id) from shop_order")
         return Order.objects.select_for_update(nowait=True).get().pk
     return "locked"
 

@@ -6,13 +6,13 @@ The guards extend Django's classes, and act only while a worker is running.
 """
 
 import gc
-import re
 import sys
 import threading
 import weakref
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
+from contextvars import ContextVar
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -20,14 +20,15 @@ from typing import Any
 from ..connection import ROLLED_BACK
 from ..database import Database
 from ..drivers import ABORTED
+from ..statements import watch_statements
 from .django_reuse import unpooled
 
 _workers: list[Database] = []
 _lock = threading.Lock()
 _spares: dict[str, Any] = {}  # by alias, the connections for code that the garbage collector runs
 _preparers: dict[int, Callable[[Any], Any]] = {}  # by thread
-# The ORM's queries, and commands that store nothing. Another SELECT may call a function that writes.
-READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
+# For the threads of an event loop that a task runs itself. No hook reaches that loop's default executor.
+loop_preparer: ContextVar[Callable[[Any], Any] | None] = ContextVar("pgqueue.loop_preparer", default=None)
 
 # The collector calls these with "start" or "stop", and a new dict. They are C functions, because a Python function
 # would run pending signal handlers, and lose their exceptions.
@@ -79,6 +80,13 @@ def preparing_connections(prepare: Callable[[Any], Any]) -> Iterator[None]:
         del _preparers[threading.get_ident()]
 
 
+def thread_preparer() -> Callable[[Any], Any] | None:
+    if _preparers and (prepare := _preparers.get(threading.get_ident())):
+        return prepare
+    prepare = loop_preparer.get()
+    return prepare if prepare and threading.current_thread().name.startswith("asyncio_") else None
+
+
 def close_spares() -> None:
     for alias in list(_spares):
         if not is_collecting() and (spare := _spares.pop(alias, None)):
@@ -92,7 +100,7 @@ def guard_lookup(handler: Any) -> None:
     look_up = handler.__getitem__
 
     def __getitem__(self: Any, alias: str) -> Any:
-        if _preparers and (prepare := _preparers.get(threading.get_ident())) and not hasattr(self._connections, alias):
+        if (prepare := thread_preparer()) and not hasattr(self._connections, alias):
             self[alias] = prepare(look_up(self, alias))
         connection = look_up(self, alias)
         if not _workers or connection.vendor != "postgresql":
@@ -121,28 +129,6 @@ def with_lock_timeout(execute: Callable[..., object], sql: str, params: object, 
             if spare.connection.info.transaction_status != ABORTED:
                 cursor.execute("set local lock_timeout = '2s'")
         return execute(sql, params, many, context)
-
-
-class Statements:
-    """An execute wrapper that tells whether a transaction has lost nothing, and its caller has seen why it failed.
-
-    That is so after select_for_update(nowait=True) has found a row locked.
-    """
-
-    wrote = failed = False
-
-    def __call__(self, execute: Callable[..., object], sql: str, params: object, many: bool, context: Any) -> object:
-        self.failed = True
-        result = execute(sql, params, many, context)
-        self.failed, self.wrote = False, self.wrote or not (isinstance(sql, str) and READ.match(sql))
-        return result
-
-
-def watch_statements(connection: Any) -> None:
-    if not hasattr(connection, "pgqueue_statements"):
-        connection.pgqueue_statements = Statements()
-        connection.execute_wrappers.insert(0, connection.pgqueue_statements)  # execute_wrapper() removes the last one
-    connection.pgqueue_statements.wrote = connection.pgqueue_statements.failed = False
 
 
 def guard_atomic(transaction: Any, thread_connection: Callable[[str], Any]) -> None:
@@ -202,7 +188,7 @@ def unnoticed_failure(connection: Any) -> str | None:
     if not _workers or connection.needs_rollback or connection.savepoint_ids or not is_aborted(connection):
         return None
     statements = getattr(connection, "pgqueue_statements", None)
-    return None if statements and statements.failed and not statements.wrote else ROLLED_BACK
+    return None if statements and statements.lost_nothing(connection) else ROLLED_BACK
 
 
 def is_in_a_query(connection: Any) -> bool:

@@ -12,7 +12,7 @@ from time import monotonic
 from typing import Any
 from weakref import WeakSet
 
-from ..connection import RESET
+from ..connection import RESET, is_idle
 from ..database import Database
 from ..drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
 from .loans import has_ended, lend, unwrap
@@ -23,6 +23,8 @@ _lock = threading.RLock()  # the garbage collector can connect while it is held
 _thread = threading.local()
 DJANGO_BACKEND = "django.db.backends.postgresql.base"  # deprecated: use is_djangos
 TRUSTED_FOR = 1  # seconds after its reset for which a session can be lent without a query
+WAITERS = """select pid from pg_catalog.pg_locks
+    where case when not granted then pg_backend_pid() = any(pg_blocking_pids(pid)) end limit 1"""
 Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # neither needs a file descriptor
 
 
@@ -41,6 +43,19 @@ def run(db: Database, session: Any, sql: str, params: list[object]) -> bool:
 
 def is_alive(db: Database, session: Any) -> bool:
     return run(db, session, "select true as alive", [])
+
+
+def blocks_others(db: Database, connection: Any) -> bool:
+    """Whether another session may be waiting for a lock of this connection."""
+    session = connection.vendor == "postgresql" and connection.connection
+    if not session or not is_idle(session):
+        return bool(session)  # a query could disturb it
+    try:
+        with db.pool.borrow(session) as borrowed:
+            return bool(borrowed.query(WAITERS, [], db.timeout))
+    except driver_of(session).errors as error:
+        log.info("looking for the waiters of a task's locks failed: %s", error)
+        return False
 
 
 def seems_alive(session: Any, reset_at: float) -> bool:
