@@ -94,7 +94,9 @@ func (c *Client) checkKeys(ctx context.Context, r *Request) {
 	}
 	c.warnOfProblems(ctx, r.TaskName, r.problems)
 	// The other durations of a request must be whole milliseconds, so they are rejected or were rounded before.
-	c.warnOfProblems(ctx, r.TaskName, unitProblems("delay", r.Delay))
+	if c.delayLacksUnit(r.TaskName, "delay", r.Delay) {
+		c.warnOfProblems(ctx, r.TaskName, unitProblems("delay", r.Delay))
+	}
 	c.warnOfProblems(ctx, r.TaskName, unitProblems("delay_at_most", r.DelayAtMost))
 }
 

@@ -195,7 +195,9 @@ func (s *runSteps) wait(ctx context.Context, w checkpoint.Wait) (result gen.Sign
 	}
 	result = gen.SignalWait{State: saved.State, Value: saved.Result}
 	if saved.State == "" || saved.State == gen.StepStateWaiting {
-		s.run.warnOfUnit(describeKind(w.Kind), w.Length)
+		if saved.State == "" { // a replay would repeat the length
+			s.run.warnOfUnit(describeKind(w.Kind), w.Length)
+		}
 		w.Length = max(w.Length, 0)
 		if result, err = s.store.Wait(ctx, w); unstorable(err) {
 			return result, wrap(err)

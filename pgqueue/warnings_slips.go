@@ -61,6 +61,26 @@ const noUnit = "a duration is below 1 ms, because a number without a unit counts
 // lacksUnit reports whether d was probably written as a plain number of seconds or milliseconds.
 func lacksUnit(d time.Duration) bool { return d > 0 && d < time.Millisecond }
 
+// delayLacksUnit is lacksUnit for a delay, which jitter can make that short. So it counts only as the first of its setting and task type,
+// or if it repeats the last short one.
+func (c *Client) delayLacksUnit(taskName, setting string, d time.Duration) bool {
+	if d <= 0 {
+		return false
+	}
+	first := c.firstWarning(taskName, "first delay", setting)
+	if !lacksUnit(d) {
+		return false
+	}
+	last, _ := c.warned.Swap([3]string{taskName, "last short delay", setting}, d)
+	return first || last == d
+}
+
+func (c *Client) warnOfDelayUnit(ctx context.Context, setting string, d time.Duration) {
+	if c.delayLacksUnit("", setting, d) {
+		c.warnOfUnit(ctx, setting, &d)
+	}
+}
+
 // warnOfUnit warns once for each setting if one of its durations lacks a unit. They may be nil.
 func (c *Client) warnOfUnit(ctx context.Context, setting string, durations ...*time.Duration) {
 	for _, d := range durations {
@@ -74,9 +94,9 @@ func (c *Client) warnOfPruneUnits(ctx context.Context, options PruneOptions) {
 	c.warnOfUnit(ctx, "PruneOptions", options.Retention, options.FailedRetention, options.DiscardedRetention, options.LostRetention)
 }
 
-// warnOfUnit is [Client.warnOfUnit] for a handler's durations, once for each task type.
+// warnOfUnit is [Client.warnOfDelayUnit] for a handler's durations, once for each task type.
 func (w *Worker) warnOfUnit(taskName, setting string, d time.Duration) {
-	if lacksUnit(d) && w.client.firstWarning(taskName, "unit", setting) {
+	if w.client.delayLacksUnit(taskName, setting, d) && w.client.firstWarning(taskName, "unit", setting) {
 		w.log.Warn(noUnit, "name", taskName, "setting", setting, "duration", d)
 	}
 }

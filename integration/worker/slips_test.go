@@ -172,6 +172,39 @@ func TestD20_DurationsWithoutUnit(t *testing.T) {
 		"=PruneOptions", "=RetentionOptions", ".CatchUp", ".Lease", ".PollInterval", ".ReapInterval", ".DrainTimeout")
 }
 
+func TestD20_JitterGetsNoWarning(t *testing.T) {
+	t.Parallel()
+	e, ctx := NewEnv(t, RealClock), t.Context()
+	c, log := releaseClient(t, e, 0)
+	job := pgqueue.Define("job", pgqueue.TaskOptions[time.Duration]{MaxAttempts: 1})
+	w := pgqueue.NewWorker(c, pgqueue.WorkerConfig{NoListen: true, NoPrefetch: true})
+	pgqueue.Handle(w, job, func(ctx context.Context, task *pgqueue.Task[time.Duration]) error {
+		if task.LeaseNumber == 1 {
+			return pgqueue.Snooze(task.Args)
+		} else if err := pgqueue.Sleep(ctx, task, "nap", task.Args); err != nil {
+			return err
+		}
+		return pgqueue.RetryAfter(task.Args, nil)
+	})
+	warningsAfter := func(delays ...time.Duration) int {
+		for _, d := range delays {
+			NoError(t, ErrorOf(job.Enqueue(ctx, c, d, pgqueue.WithDelay(d))))
+			NoError(t, c.CloseScope(ctx, "k", d))
+			NoError(t, ErrorOf(c.RunNow(ctx, nil, pgqueue.RunNowOptions{Delay: d})))
+			for e.CountStatus(t, gen.TaskStatusReady) > 0 {
+				NoError(t, w.RunUntilEmpty(ctx))
+			}
+		}
+		return strings.Count(log.String(), "below 1 ms")
+	}
+	if warningsAfter(2*time.Millisecond, 937_201, 412_877) != 0 {
+		t.Errorf("jitter gets a warning:\n%s", log)
+	}
+	if warningsAfter(30, time.Millisecond, 30) != 6 {
+		t.Errorf("want a warning for each of the 6 settings without a unit:\n%s", log)
+	}
+}
+
 func TestZeroOptionThatDropsASettingWarns(t *testing.T) {
 	t.Parallel()
 	c, log := releaseClient(t, NewEnv(t), 0)
