@@ -5,59 +5,71 @@ are not thread-safe. But each task has its own session, so a call there can wait
 behind it. A task that holds up others therefore continues in its own thread.
 """
 
+import asyncio
 import threading
+from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Executor, Future, ThreadPoolExecutor
 from functools import partial
 from time import monotonic
 from typing import TypeVar
+from weakref import ref
 
 T = TypeVar("T")
-FIRST_CHECK, LAST_CHECK = 0.05, 1.0  # the shortest and longest interval between a queued task's checks, in seconds
+MIN_INTERVAL, MAX_INTERVAL = 0.05, 1.0  # between the checks of a task whose call is stuck in the queue, in seconds
 
 
 class SensitiveCalls:
-    """Runs one task's calls in order. Its own thread hands each to asgiref's, and waits for it."""
+    """Runs one task's calls in order. They wait here, so that either thread can take them."""
 
     _progress_at = 0.0  # when asgiref's thread last started a call of any task
 
-    def __init__(self, in_transaction: Callable[[], bool], blocks_others: Callable[[], bool]) -> None:
-        self._in_transaction, self._blocks_others = in_transaction, blocks_others
-        self._own = ThreadPoolExecutor(1)  # its thread ends when this object is dropped
-        self._turn = threading.Lock()  # for the session, which both a call and a check use
+    def __init__(self, blocks_others: Callable[[], bool]) -> None:
+        self._blocks_others = blocks_others
+        self._calls: deque[Callable[[], None]] = deque()
+        self._turn = threading.Lock()  # for the session, while asgiref's thread may still use it
+        self._own = ThreadPoolExecutor(1)  # its thread starts on first use, and ends when this object is dropped
         self._has_left = False
+        self._watcher: ref[asyncio.AbstractEventLoop] | None = None
 
-    def submit(self, shared: Executor, function: Callable[[], T]) -> Future[T]:
-        result: Future[T] = Future()  # it can be cancelled while it is queued in either thread
-        self._own.submit(self._dispatch, shared, result, partial(settle, result, function))
+    def submit(self, shared: Executor, function: Callable[[], T], in_transaction: bool) -> Future[T]:
+        result: Future[T] = Future()
+        self._calls.append(partial(settle, result, function))
+        if in_transaction or self._has_left:
+            self._own.submit(self._leave)
+            return result
+        shared.submit(self._run_next)
+        if (loop := asyncio._get_running_loop()) and ref(loop) != self._watcher:
+            self._watcher = ref(loop)
+            loop.call_later(MIN_INTERVAL, self._watch, loop)
         return result
 
-    def _dispatch(self, shared: Executor, result: Future[T], call: Callable[[], None]) -> None:
-        try:
-            if self._has_left or self._in_transaction() or not self._run_in(shared, call):
-                self._has_left = True
-                call()
-        except Exception as error:
-            result.set_exception(error)
-
-    def _run_in(self, shared: Executor, call: Callable[[], None]) -> bool:
-        """Returns false if it has withdrawn the call."""
-
-        def run() -> None:
-            with self._turn:
+    def _run_next(self) -> None:
+        with self._turn:
+            if not self._has_left:
                 SensitiveCalls._progress_at = monotonic()
-                call()
-            done.release()
+                self._calls.popleft()()
 
-        (done := threading.Lock()).acquire()
-        queued, interval = shared.submit(run), FIRST_CHECK
-        while not done.acquire(timeout=interval):
-            with self._turn:
-                is_stalled = not (queued.running() or queued.done()) and monotonic() >= self._progress_at + FIRST_CHECK
-                if is_stalled and self._blocks_others() and queued.cancel():
-                    return False
-            interval = min(2 * interval, LAST_CHECK)
-        return True
+    def _watch(self, loop: asyncio.AbstractEventLoop) -> None:
+        if self._has_left or not self._calls:
+            self._watcher = None
+            return
+        stalled = monotonic() - self._progress_at
+        if stalled >= MIN_INTERVAL and not self._turn.locked():
+            self._own.submit(self._check)
+        loop.call_later(min(max(stalled, MIN_INTERVAL), MAX_INTERVAL), self._watch, loop)
+
+    def _check(self) -> None:
+        with self._turn:
+            if not (self._calls and self._blocks_others()):
+                return
+        self._leave()
+
+    def _leave(self) -> None:
+        with self._turn:
+            self._has_left = True
+        while self._calls:
+            self._calls.popleft()()
 
 
 def settle(result: Future[T], function: Callable[[], T]) -> None:

@@ -128,11 +128,9 @@ class SharedThreads:
             return executor.submit(call)
         with self._lock:
             if (calls := owner.sensitive_calls) is None:
-                tests = is_in_transaction, partial(blocks_others, self._db)
-                calls = owner.sensitive_calls = SensitiveCalls(
-                    *(partial(self._test, ref(owner), test) for test in tests)
-                )
-        return calls.submit(executor, call)
+                calls = owner.sensitive_calls = SensitiveCalls(partial(self._blocks_others, ref(owner)))
+            in_transaction = any(held.any(is_in_transaction) for held in self._idle(owner, True))
+        return calls.submit(executor, call, in_transaction)
 
     def check_open_blocks(self, owner: Owner, check: Callable[[list[Any]], T | None]) -> T | None:
         """Returns what check finds on the connections with an atomic() that a call has left open. Releases them."""
@@ -153,12 +151,11 @@ class SharedThreads:
                 used = replace_connections(threads_own)
                 held.connections = {alias: used[alias] for alias in used if used[alias] is not staying.get(alias)}
 
-    def _test(self, owner_ref: ref[Owner], test: Callable[[Any], bool]) -> bool:
-        """Whether test holds for a connection of the owner's thread-sensitive calls."""
+    def _blocks_others(self, owner_ref: ref[Owner]) -> bool:
         owner = owner_ref()
         assert owner  # its queued call refers to it
         with self._holding(owner, True) as held:
-            return held.any(test)
+            return held.any(lambda found: is_in_transaction(found) or blocks_others(self._db, found))
 
     @contextmanager
     def _holding(self, owner: Owner, sensitive: bool) -> Iterator[Held]:
