@@ -6305,7 +6305,8 @@ type ReplaceOriginalsParams struct {
 //
 // items: up to 250000, from export_tasks with origins => 'all'. Several may have the same origin. Each original must be in a
 // state that discard accepts, or have been DISCARDED before the export. One that needs edit_task or copy_task is refused: it
-// has a copy, or steps, signals or links to other tasks (see explain_copies). namespace: default 'default'.
+// has a copy that has not been discarded, or steps, signals or links to other tasks (see explain_copies). namespace: default
+// 'default'.
 //
 // Errors: those of enqueue_many with wait false, 22023 an item has no origin, PQ008 unknown task, PQ009 an original is refused,
 // or an item is a duplicate or has expired.

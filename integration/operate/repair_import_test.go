@@ -302,6 +302,26 @@ func TestQ51_LinkedOriginalIsRefused(t *testing.T) {
 	}
 }
 
+func TestQ51_DiscardedReplacementDoesNotCount(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	q := newImportEnv(t, cli, e, "")
+	id := q.send(1, "").ID.String()
+	export := "export --with-origin " + id
+	for _, replacements := range []int{1, 2} { // the second replaces the first
+		for range replacements {
+			q.run(q.run("", "export --with-origin --status READY"), replaceLines)
+		}
+		newest := Value[string](t, q.Pool, "select id::text from pgqueue.task where namespace = $1 and status = 'READY'", q.NS)
+		q.run("", "retry "+id)
+		q.says(1, "a copy already", q.run("", export), replaceLines)
+		q.run("", "discard "+newest)
+	}
+	q.run(corrected(q.run("", export)), replaceLines)
+	q.wantRuns("1EUR")
+}
+
 func TestQ52_NewestPayloadWins(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

@@ -9,6 +9,7 @@ declare
 	v_ids uuid[] := array(select o.id from unnest(p_origins) o);
 	v_locked uuid[];
 	v_staying uuid[];
+	v_continued uuid[];
 	v_task record;
 begin
 	if array_position(v_ids, null) is not null then
@@ -40,11 +41,12 @@ begin
 		end if;
 	end loop;
 	v_ids := array(select case when i not in (select unnest(v_staying)) then i end from unnest(v_ids) i);
-	select e.task_id, case when e.earlier_copy_id is not null then 'it has a copy already'
+	v_continued := pgqueue._continued_tasks(p_namespace, v_ids);
+	select e.task_id, case when e.task_id = any (v_continued) then 'it has a copy already'
 		else 'the new task would lack its ' || array_to_string(array_remove(e.state, 'window key'), ' and ') end as problem
 	into v_task
 	from pgqueue._explain_copies(p_namespace, v_ids, pgqueue._now()) e
-	where e.earlier_copy_id is not null or array_remove(e.state, 'window key') <> '{}'
+	where e.task_id in (select unnest(v_continued)) or array_remove(e.state, 'window key') <> '{}'
 	limit 1;
 	if found then
 		raise exception using errcode = 'PQ009', detail = jsonb_build_object('task_id', v_task.task_id)::text,

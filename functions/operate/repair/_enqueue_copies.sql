@@ -59,7 +59,7 @@ begin
 	-- Above READ COMMITTED, copy_task misses an identical call that committed after this transaction's snapshot. ON CONFLICT then makes the
 	-- insert raise a serialization failure, which the caller can retry, instead of a unique violation.
 	insert into pgqueue.task_copy (namespace, original_id, request_hash, copy_id, copied_at, generation)
-	select p_namespace, c.original_id, coalesce(p_hash, int4send(c.ordinal)), c.task_id, p_now,
+	select p_namespace, c.original_id, coalesce(p_hash, int4send(c.ordinal) || uuid_send(c.task_id)), c.task_id, p_now,
 		case when c.disposition = 'REPLACED' then c.new_id end
 	from rows from (unnest(p_task_ids), unnest(v_ids), unnest(receipts)) c (original_id, new_id)
 	where c.task_id <> c.original_id and c.disposition <> 'REUSED'
