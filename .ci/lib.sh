@@ -36,7 +36,9 @@ export PGQUEUE_TEST_LONG=${PGQUEUE_TEST_LONG:-1}
 go_flags='-vet=off -trimpath'
 go_settings=(GOGC=400 GOMEMLIMIT=4GiB "GOFLAGS=$go_flags")
 [ -z "${PGQUEUE_TEST_SEED:-}" ] || go_settings+=("PGQUEUE_TEST_SEED=$PGQUEUE_TEST_SEED")
-export "${go_settings[@]}" GOFLAGS="$go_flags $(go env GOFLAGS)"
+# The linters go back to these flags, so that they reuse what the caller has built, with or without -trimpath.
+caller_go_flags=$(go env GOFLAGS)
+export "${go_settings[@]}" GOFLAGS="$go_flags $caller_go_flags"
 
 say() { printf '\n==> %s\n' "$*"; }
 

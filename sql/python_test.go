@@ -107,6 +107,14 @@ func TestHistoryPythonMigrator(t *testing.T) {
 	execute(t, conn, "create table public.broken ()")
 	wantError(later, s, `"broken" already exists`)
 	execute(t, conn, "drop table public.broken")
+	const file, header = "functions/base/common/_now.sql", "create or replace function pgqueue._now() returns timestamptz\n"
+	mistyped := laterSources(t)
+	for _, body := range []string{"language slq as '';", "language sql sa '';"} {
+		if err := os.WriteFile(filepath.Join(mistyped, file), []byte(header+body), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wantError(mistyped, s, "in "+file)
+	}
 	wantSameDump(t, "after a failed upgrade", s.dump(t), installed)
 
 	// The upgrade names a transaction that is in its way, and waits for it.

@@ -43,11 +43,13 @@ func TestServerCheck(t *testing.T) {
 // An error in a migration is reported with its line number in the source file.
 func TestExplain(t *testing.T) {
 	text := migrationPrelude + "-- head\ncreate table a ();\ncreate index on b (c);\n"
+	p := plan{loaded: []migration{{name: "003_more.sql", text: text}}}
+	text = "-- what an upgrade runs first\n" + text
 	failed := migrate.MigrationPgError{
 		MigrationName: "003_more.sql", Sql: text,
 		PgError: &pgconn.PgError{Code: "42P01", Message: `relation "b" does not exist`, Position: int32(strings.Index(text, "b (c)") + 1)},
 	}
-	err := explain(failed)
+	err := p.explain(failed)
 	if want := "at line 3 of 003_more.sql: create index on b (c);"; !strings.Contains(err.Error(), want) {
 		t.Errorf("the error is %q, want it to say %q", err, want)
 	}
@@ -55,10 +57,10 @@ func TestExplain(t *testing.T) {
 		t.Errorf("the server's error is lost in %v", err)
 	}
 	failed.Position = 0
-	if err := explain(failed); !strings.Contains(err.Error(), "003_more.sql") || strings.Contains(err.Error(), "at line") {
+	if err := p.explain(failed); !strings.Contains(err.Error(), "003_more.sql") || strings.Contains(err.Error(), "at line") {
 		t.Errorf("the error is %q, want it to name the migration and no line", err)
 	}
-	if err := explain(nil); err != nil {
+	if err := p.explain(nil); err != nil {
 		t.Errorf("no error became %v", err)
 	}
 }

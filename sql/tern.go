@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/tern/v2/migrate"
+
+	"github.com/pgqueue/pgqueue/functions"
 )
 
 // TernFiles returns the files that the tern CLI needs, keyed by file name: tern.conf and the migrations. The migrations install pgqueue
@@ -62,7 +67,7 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 		for i, text := range migrations {
 			m.AppendMigration(p.loaded[i].name, text, "")
 		}
-		return explain(m.Migrate(ctx))
+		return p.explain(m.Migrate(ctx))
 	})
 }
 
@@ -105,8 +110,8 @@ func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error)
 // blockLine extracts, from the context of a PostgreSQL error, the line number within the outermost DO block.
 var blockLine = regexp.MustCompile(`inline_code_block line (\d+)[^\n]*$`)
 
-// explain adds the number and text of the failing line of SQL to a migration's error. It returns err unchanged if the line is unknown.
-func explain(err error) error {
+// explain adds the source and text of the failing line of SQL to a migration's error. It returns err unchanged if the line is unknown.
+func (p plan) explain(err error) error {
 	var failed migrate.MigrationPgError
 	if !errors.As(err, &failed) {
 		return err
@@ -121,5 +126,47 @@ func explain(err error) error {
 	if number < 1 || number > len(lines) {
 		return err
 	}
-	return fmt.Errorf("%w\nat line %d of %s: %s", err, number, failed.MigrationName, lines[number-1])
+	m := p.loaded[slices.IndexFunc(p.loaded, func(m migration) bool { return m.name == failed.MigrationName })]
+	line, source := lines[number-1], strings.TrimPrefix(m.text, migrationPrelude)
+	if m.functions != "" {
+		if reached := linesReached(failed.Sql, number, m.functions); reached != nil {
+			file, fileErr := functionFile(reached)
+			return errors.Join(fmt.Errorf("%w\nin functions/%s: %s", err, file, line), fileErr)
+		}
+		source, _, _ = strings.Cut(source, m.functions)
+	}
+	if reached := linesReached(failed.Sql, number, source); reached != nil {
+		return fmt.Errorf("%w\nat line %d of %s: %s", err, len(reached), m.name, line)
+	}
+	return fmt.Errorf("%w\nat: %s", err, line)
+}
+
+// linesReached returns the lines of part, up to the one that has this number in whole. It returns nil if that line is outside part.
+func linesReached(whole string, number int, part string) []string {
+	before, _, found := strings.Cut(whole, part)
+	lines, count := slices.Collect(strings.Lines(part)), number-strings.Count(before, "\n")
+	if !found || count < 1 || count > len(lines) {
+		return nil
+	}
+	return lines[:count]
+}
+
+// definitionStart matches the first line of a function, and captures its name. It also matches that of a DO block of install.sql.
+var definitionStart = regexp.MustCompile(`^(?:create .*?pgqueue\.(\w+)|do \$)`)
+
+// functionFile returns the path in functions/ of the file that the last of these rendered lines belongs to.
+func functionFile(lines []string) (string, error) {
+	name, file := "", "install.sql"
+	for _, line := range lines {
+		if match := definitionStart.FindStringSubmatch(line); match != nil {
+			name = match[1]
+		}
+	}
+	err := fs.WalkDir(functions.Files, ".", func(candidate string, _ fs.DirEntry, err error) error {
+		if path.Base(candidate) == name+".sql" {
+			file = candidate
+		}
+		return err
+	})
+	return file, err
 }

@@ -123,6 +123,23 @@ func TestMigrateNamesTheFailingLine(t *testing.T) {
 	wantResult(t, conn, "select count(*) from pg_prepared_statements where name !~ '^stmtcache_'", "0")
 }
 
+func TestMigrateNamesTheFailingFunctionFile(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	conn := newDatabase(t).connect(t)
+	const header = "create or replace function pgqueue._now()\nreturns void language plpgsql as $$\n"
+	for text, want := range map[string]string{
+		header + "begin\n\tretrun;\nend $$;\n":                          "in functions/base/common/_now.sql: create or replace function pgqueue._now()",
+		header + "begin end $$;\ncomment on nothing;\n":                 "in functions/base/common/_now.sql: comment on nothing;",
+		header + "begin end $$;\ndo $$\nbegin perform 1 / 0; end $$;\n": "in functions/install.sql: do $$",
+	} {
+		loaded := []migration{{name: "001_mine.sql", text: migrationPrelude + "-- A comment.\n" + text, functions: text}}
+		if err := migrateTo(t.Context(), conn, loaded, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 // "tern migrate -m sql" reads no tern.conf there.
 func TestTernOnTheSourcesNamesTheCommand(t *testing.T) {
 	if err := new(migrate.Migrator).LoadMigrations(os.DirFS(".")); err == nil || !strings.Contains(err.Error(), "pgqueue sql --tern DIR") {

@@ -5,7 +5,7 @@ from typing import Any
 from .locks import migration_lock, retry_when_blocked
 from .plan import plan
 from .session import PRELUDE, Connect, MigrationError, Notify, Session, literal
-from .sources import Step, newest_version, render
+from .sources import Step, function_file, newest_version, render
 from .state import State, check_compatible, check_complete
 from .timeouts import POOLER_ADVICE, TIMED_OUT, migration_session, without_session_timeouts
 
@@ -87,7 +87,12 @@ class Migrator:
 
     def _apply(self, start: int) -> None:
         begin, *migrations = plan(start)
-        self.commit(begin, *map(block, migrations))
+        try:
+            self.commit(begin, *map(block, migrations))
+        except MigrationError as error:
+            if file := function_file(error.sql):
+                raise MigrationError(f"{error}\nin functions/{file}", error.code) from error
+            raise
 
     def _upgrade(self, start: int) -> None:
         for name in "check upgrade", "add barrier", "await transactions":

@@ -1,5 +1,6 @@
 """A migrator's connection, on psycopg 3 or psycopg2."""
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from functools import cached_property
@@ -14,11 +15,14 @@ Notify = Callable[[str], object]
 
 
 class MigrationError(Exception):
-    """The schema could not be read or migrated. code is the SQLSTATE, if the server reported the error."""
+    """The schema could not be read or migrated. code is the SQLSTATE, if the server reported the error.
 
-    def __init__(self, message: str, code: str | None = None) -> None:
+    sql is the statement up to and including the line that failed, or empty if that line is unknown.
+    """
+
+    def __init__(self, message: str, code: str | None = None, sql: str = "") -> None:
         super().__init__(message)
-        self.code = code
+        self.code, self.sql = code, sql
 
 
 class Session:
@@ -44,7 +48,8 @@ class Session:
         except self.raw.Error as error:
             # The driver's own message quotes the statement, which can be the whole schema.
             parts = error.diag.message_primary or str(error), error.diag.message_detail, error.diag.message_hint
-            raise MigrationError("\n".join(filter(None, parts)), error.diag.sqlstate) from error
+            reached = "\n".join(sql.split("\n")[: failing_line(sql, error.diag)])
+            raise MigrationError("\n".join(filter(None, parts)), error.diag.sqlstate, reached) from error
 
     def value(self, sql: str) -> Any:
         return self.query(sql)[0]
@@ -65,6 +70,14 @@ class Session:
         """Runs the statements in one transaction, and returns the first row of the last."""
         with self.transaction():
             return [self.query(statement) for statement in statements][-1]
+
+
+def failing_line(sql: str, diagnostics: Any) -> int:
+    """The number of the line of sql that an error refers to, or 0; see explain in sql/tern.go."""
+    if diagnostics.statement_position:
+        return sql.count("\n", 0, int(diagnostics.statement_position) - 1) + 1
+    outermost = re.search(r"inline_code_block line (\d+).*$", diagnostics.context or "")
+    return int(outermost[1]) if outermost else 0
 
 
 def literal(text: str | None) -> str:

@@ -49,6 +49,15 @@ def functions() -> str:
     return Templates(read("functions", "**/*.sql")).render("install.sql")
 
 
+def function_file(sql: str) -> str | None:
+    """The file of functions/ that the last line of sql belongs to, if any; see functionFile in sql/tern.go."""
+    _, first_line, rest = sql.partition(functions().partition("\n")[0])
+    if not first_line or not functions().startswith(first_line + rest):
+        return None
+    *_, name = "", *re.findall(r"(?m)^(?:create .*?pgqueue\.(\w+)|do \$)", rest)
+    return next(iter(read("functions", f"**/{name}.sql")), "install.sql")
+
+
 @cache
 def steps() -> list[Step]:
     found = []
