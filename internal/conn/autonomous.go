@@ -26,12 +26,12 @@ type autonomous struct {
 
 const (
 	cursorName   = "pgqueue_result"
-	beginCall    = "begin isolation level read committed"                   //sql:connection
-	declareCall  = "declare pgqueue_result no scroll cursor with hold for " //sql:connection
-	commitCall   = "commit"                                                 //sql:connection
-	fetchCall    = "fetch all from pgqueue_result"                          //sql:connection
-	closeCall    = "close pgqueue_result"                                   //sql:connection
-	rollbackCall = "rollback"                                               //sql:connection
+	beginCall    = "begin isolation level read committed" //sql:connection
+	declareCall  = "declare pgqueue_result no scroll cursor with hold for "
+	commitCall   = "commit" //sql:connection
+	fetchCall    = "fetch all from pgqueue_result"
+	closeCall    = "close pgqueue_result"
+	rollbackCall = "rollback" //sql:connection
 
 	codeDuplicateCursor = "42P03"
 )

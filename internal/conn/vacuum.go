@@ -30,7 +30,7 @@ join pg_catalog.pg_database d on d.datname = pg_catalog.current_database()
 cross join lateral (
 	select pg_catalog.pg_stat_get_ins_since_vacuum(c.oid), pg_catalog.pg_stat_get_live_tuples(c.oid), pg_catalog.pg_stat_get_dead_tuples(c.oid)
 ) s (inserted, live, dead)
-where c.oid = 'pgqueue.task_live'::pg_catalog.regclass`
+where c.oid = 'pgqueue.task_live'::pg_catalog.regclass` //sql:connection
 
 // Vacuum vacuums task_live if a vacuum is due, and reports whether it did so. The query vacuumDue decides that, with minRows as its
 // parameter $1. d must have been returned by ForWorker. Vacuum is implemented in Go because SQL functions cannot run VACUUM.

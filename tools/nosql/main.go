@@ -60,7 +60,7 @@ func sources(dir string) ([]string, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (d.Name() == "testdata" || d.Name() == "pgqueuetest"):
+		case d.IsDir() && (d.Name() == "testdata" || d.Name() == "pgqueuetest" || d.Name() == "cluster"):
 			return filepath.SkipDir
 		case !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go"):
 			paths = append(paths, path)
