@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // MaintainerConfig configures a [Maintainer].
@@ -29,9 +31,14 @@ type MaintainerConfig struct {
 // It opens no lease, so it does not count as a worker. Its database role needs the privileges that the SQL function pgqueue.grant_worker
 // grants.
 type Maintainer struct {
-	client      *Client
-	maintenance *maintenance
+	client    *Client
+	log       *slog.Logger
+	noPruning bool
+	outages   *outageMonitor
+	board     *jobBoard
+
 	running     atomic.Bool
+	maintenance *maintenance // of the current Run
 
 	mu sync.Mutex
 	// failing holds the error of each job whose last run failed. It is nil until Run has started the jobs.
@@ -41,7 +48,9 @@ type Maintainer struct {
 // NewMaintainer creates a maintainer. Start it with [Maintainer.Run].
 func NewMaintainer(client *Client, config MaintainerConfig) *Maintainer {
 	log := cmp.Or(config.Logger, client.log).With("namespace", client.namespace)
-	return &Maintainer{client: client, maintenance: newMaintenance(client.namespace, log, config.NoPruning)}
+	m := &Maintainer{client: client, log: log, noPruning: config.NoPruning, outages: newOutageMonitor(log)}
+	m.board = newJobBoard(func() conn.Lag { return m.maintenance.db.SuspectedLag() })
+	return m
 }
 
 // Run does maintenance until ctx is cancelled, and then returns nil. It returns an error only if it cannot start. Later failures are logged
@@ -54,7 +63,10 @@ func (m *Maintainer) Run(ctx context.Context) error {
 	db, release, err := m.client.db.ForWorker(ctx)
 	if err == nil {
 		defer release()
-		m.maintenance.db = db
+		m.maintenance = &maintenance{
+			namespace: m.client.namespace, log: m.log, db: db, board: m.board, outages: m.outages,
+			reapInterval: defaultReapInterval, roundTimeout: maxCallTimeout, noPruning: m.noPruning,
+		}
 		first, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 		// Run one job now, so that Run returns an error if the role lacks a privilege.
 		_, err = m.maintenance.reap(first)
@@ -68,9 +80,9 @@ func (m *Maintainer) Run(ctx context.Context) error {
 
 	m.setFailing(make(map[string]error))
 	defer m.setFailing(nil)
-	m.maintenance.log.Info("maintenance started", "version", version())
+	m.log.Info("maintenance started", "version", version())
 	var jobs sync.WaitGroup
-	jobs.Go(func() { m.maintenance.outages.watch(ctx, db) })
+	jobs.Go(func() { m.outages.watch(ctx, db) })
 	for _, c := range m.maintenance.jobs() {
 		jobs.Go(func() { m.maintenance.runPeriodically(ctx, m.recordingFailures(c)) })
 	}
@@ -110,7 +122,7 @@ func (m *Maintainer) Check() error {
 		return errors.New("maintenance is not running")
 	} else if len(m.failing) == 0 {
 		return nil
-	} else if m.maintenance.outages.outage.Load() {
+	} else if m.outages.outage.Load() {
 		return errors.New("the database is unavailable")
 	}
 	jobs := slices.Sorted(maps.Keys(m.failing))

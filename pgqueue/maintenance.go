@@ -12,31 +12,21 @@ import (
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
-// maintenance runs the periodic jobs of a namespace, for a [Worker] or a [Maintainer]. This file calls both "worker".
+// maintenance runs the periodic jobs of a namespace, for one Run of a [Worker] or a [Maintainer]. This file calls both "worker".
 type maintenance struct {
 	namespace    string
 	log          *slog.Logger
+	db           *conn.DB
+	board        *jobBoard
 	outages      *outageMonitor
 	reapInterval time.Duration
 	roundTimeout time.Duration // the shortest timeout for a run of a job
 	noPruning    bool
 	reclaimed    signal // tasks of expired leases can be claimed again; nil if nobody claims
 
-	db    *conn.DB // set by each Run
-	board *jobBoard
 	// running is read-locked while a job runs. With ExitWhenEmpty, the check for remaining work (drainer.step) write-locks it, so that the
 	// check does not miss work that such a job is about to commit.
 	running sync.RWMutex
-}
-
-// newMaintenance returns the maintenance of a worker with the default configuration.
-func newMaintenance(namespace string, log *slog.Logger, noPruning bool) *maintenance {
-	m := &maintenance{
-		namespace: namespace, log: log, outages: newOutageMonitor(log),
-		reapInterval: defaultReapInterval, roundTimeout: maxCallTimeout, noPruning: noPruning,
-	}
-	m.board = newJobBoard(func() conn.Lag { return m.db.SuspectedLag() })
-	return m
 }
 
 // maintenanceJob is a periodic maintenance job for the worker's whole namespace. The database lets one worker at a time run it, and the

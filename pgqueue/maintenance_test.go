@@ -21,7 +21,7 @@ func TestT3_WorkerFollowsThePause(t *testing.T) {
 func followThePause(t *testing.T) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).newMaintenance()
 		all := m.jobs()
 		schedules := all[slices.IndexFunc(all, func(c maintenanceJob) bool { return c.name == "schedules" })]
 		ctx, stop := context.WithCancel(t.Context())
@@ -49,7 +49,7 @@ func followThePause(t *testing.T) {
 func TestM8_WorkerStandsBy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).newMaintenance()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		calls := make(chan string, 100)
@@ -89,7 +89,7 @@ func TestM8_WorkerStandsBy(t *testing.T) {
 func TestM8_MaintenanceWaitsForSlowServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance
+		m := NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).newMaintenance()
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		var waits []time.Duration

@@ -39,8 +39,8 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	if !held.listening() {
 		p.WaitFor = nil
 	}
-	if w.maintenance.board.sinceReport() > staleReport {
-		p.Runner = &w.maintenance.board.runner
+	if w.board.sinceReport() > staleReport {
+		p.Runner = &w.board.runner
 	}
 	claiming, cancel := w.db.WithTimeout(ctx, w.claimTimeout())
 	defer cancel()
@@ -53,7 +53,7 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 	tasks, last := splitPoll(rows)
 	result.nextPoll = nextPollAt(last)
 	if last.Overdue != nil {
-		w.maintenance.board.report(last.Overdue)
+		w.board.report(last.Overdue)
 	}
 	w.onClaimed(claiming, len(tasks), time.Since(start), err)
 	runs := make([]*run, len(tasks))

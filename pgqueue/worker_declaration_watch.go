@@ -72,7 +72,7 @@ func (w *Worker) declarationJob() maintenanceJob {
 func (d *declarationWatch) standBy(ctx context.Context) {
 	for !d.outdated() {
 		select {
-		case <-d.worker.maintenance.board.reported:
+		case <-d.worker.board.reported:
 		case <-ctx.Done():
 			return
 		}
@@ -86,12 +86,12 @@ func (d *declarationWatch) outdated() bool {
 		return false
 	}
 	// The differences are recorded in the lease, so a new lease needs them again.
-	return changes != d.ownChanges || value(w.maintenance.board.declarations.Load()) != d.storedVersion || len(d.differences) > 0 && held != d.lease
+	return changes != d.ownChanges || value(w.board.declarations.Load()) != d.storedVersion || len(d.differences) > 0 && held != d.lease
 }
 
 func (d *declarationWatch) compare(ctx context.Context) (next *time.Duration, err error) {
 	w := d.worker
-	version, changes, held := value(w.maintenance.board.declarations.Load()), w.client.declarations.changes.Load(), w.leases.forClaims()
+	version, changes, held := value(w.board.declarations.Load()), w.client.declarations.changes.Load(), w.leases.forClaims()
 	p, err := w.client.declarations.params()
 	if err != nil || held == nil {
 		return nil, err

@@ -94,7 +94,7 @@ func (w *Worker) recordClaim(err error) {
 	if server := serverError(err); server != nil { // report the SQLSTATE but not the message, because health endpoints are often public
 		v.claimError.Store(new(" (SQLSTATE " + server.Code + ")"))
 	}
-	if !v.cannotClaimLogged && w.cannotClaim() && !w.maintenance.outages.outage.Load() {
+	if !v.cannotClaimLogged && w.cannotClaim() && !w.outages.outage.Load() {
 		v.cannotClaimLogged = true
 		w.log.Error("the worker is unhealthy: it cannot claim tasks", "error", err)
 	}

@@ -27,7 +27,7 @@ func TestSharedMaintenanceRules(t *testing.T) {
 	}
 
 	var jobs []string
-	for _, job := range NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).maintenance.jobs() {
+	for _, job := range NewWorker(&Client{log: slog.Default()}, WorkerConfig{}).newMaintenance().jobs() {
 		if job.name != "abandoned" { // a finding, which run_job does not run
 			jobs = append(jobs, job.name)
 		}

@@ -11,15 +11,18 @@ language plpgsql
 volatile
 as $$
 declare
+	v_originals uuid[];
+	v_copies uuid[];
 	v_finished uuid[];
 	v_ids uuid[];
 	v_task pgqueue._ended_task;
+	v_sequence_only pgqueue._ended_task;
 	v_ended pgqueue._ended_task[];
 begin
 	select array_agg(r.id order by r.id), array_agg(r.copy_id order by r.id),
 		array_agg(r.id order by r.id) filter (where r.status <> 'READY'),
 		coalesce(array_agg(r.id order by r.id) filter (where r.status <> 'DISCARDED' or r.halts), '{}')
-	into p_task_ids, p_copy_ids, v_finished, v_ids
+	into v_originals, v_copies, v_finished, v_ids
 	from (
 		select distinct on (i.id) i.id, i.copy_id, t.status, e.halts
 		from unnest(p_task_ids, p_copy_ids) with ordinality i (id, copy_id, ordinal)
@@ -31,7 +34,7 @@ begin
 	) r;
 	perform pgqueue._reopen(p_namespace, i, '{FAILED,LOST,DISCARDED}') from unnest(v_finished) i;
 	update pgqueue.task_live t set replaced_by = i.copy_id
-	from unnest(p_task_ids, p_copy_ids) i (id, copy_id)
+	from unnest(v_originals, v_copies) i (id, copy_id)
 	cross join lateral (select o.ctid as row_id from pgqueue.task_live o where o.namespace = p_namespace and o.id = i.id limit 1) l
 	where t.namespace = p_namespace and t.ctid = l.row_id;
 	for v_task in
@@ -40,8 +43,9 @@ begin
 		cross join lateral unnest(e.ended) u
 	loop
 		if v_task.sequence_status is not null then
-			sequenced := array_append(sequenced,
-				row(v_task.task_id, null, null, null, v_task.sequence_status, null, null)::pgqueue._ended_task);
+			v_sequence_only.task_id := v_task.task_id;
+			v_sequence_only.sequence_status := v_task.sequence_status;
+			sequenced := array_append(sequenced, v_sequence_only);
 		end if;
 		v_task.sequence_status := null;
 		v_task.grouped := v_task.grouped and not p_join_groups;
@@ -50,7 +54,7 @@ begin
 	if p_join_groups then
 		-- A superseded task with a backoff would be reported as a failure (see _unretried_failure).
 		update pgqueue.task_live t set superseded_by = t.replaced_by, backoff_until = case when t.expired then t.backoff_until end
-		where t.namespace = p_namespace and t.id = p_task_ids[1];
+		where t.namespace = p_namespace and t.id = v_originals[1];
 	end if;
 	woken := array(select q from pgqueue._on_ended(p_namespace, v_ended) q);
 end
