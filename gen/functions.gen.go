@@ -2066,7 +2066,7 @@ type TaskView struct {
 	FinishedAt *time.Time
 	// When cancellation was requested, if it was.
 	CancelRequestedAt *time.Time
-	// The worker session that claimed the task.
+	// The lease under which the task was claimed.
 	LeaseID *uuid.UUID
 	// Identifies one run of the task, and increases with each claim of it.
 	LeaseNumber int
@@ -2305,7 +2305,7 @@ type WorkerSession struct {
 	LeaseID uuid.UUID
 	// The worker's name.
 	Worker string
-	// When the session started.
+	// When the lease was opened.
 	OpenedAt time.Time
 	// The time of the last heartbeat.
 	RenewedAt time.Time
@@ -2323,7 +2323,7 @@ type WorkerSession struct {
 	Details json.RawMessage
 	// The id, name and started_at of up to five longest-running tasks; null for none.
 	Tasks json.RawMessage
-	// When the lease expired, if reap_lost has closed the session; null for an open session.
+	// When the lease expired, if reap_lost has closed it; null for an open lease.
 	LostAt *time.Time
 }
 
@@ -2639,8 +2639,9 @@ type CloseLeaseParams struct {
 
 // CloseLease calls pgqueue.close_lease.
 //
-// Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were
-// cancelled, have expired or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
+// Closes a worker's lease. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they
+// were cancelled, have expired or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer
+// exists.
 //
 // keep: IDs of tasks that the worker is still running; default none. The lease stays open for them, and must still be renewed
 // and closed.
@@ -3307,7 +3308,7 @@ type DeleteNamespaceParams struct {
 // limits, weights, pauses, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant.
 // Returns the number of tasks deleted. Other namespaces are not blocked.
 //
-// force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as
+// force: if true, delete even while a worker has an open lease. The worker keeps running, and its outcomes are rejected as
 // LEASE_LOST. Default false. namespace: required.
 //
 // Errors: PQ009 a worker is active in the namespace, 22004 no namespace.
@@ -5687,9 +5688,9 @@ type ListWorkersParams struct {
 
 // ListWorkers calls pgqueue.list_workers.
 //
-// Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with
-// the same worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all.
-// namespace: default 'default'.
+// Lists a namespace's open leases with their queues and running tasks, and leases lost in the last day. Leases with the same
+// worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace:
+// default 'default'.
 func ListWorkers(ctx context.Context, db DB, p ListWorkersParams) ([]WorkerSession, error) {
 	var a args
 	optional(&a, "namespace", "text", p.Namespace)
@@ -5857,8 +5858,7 @@ type OpenLeaseParams struct {
 
 // OpenLease calls pgqueue.open_lease.
 //
-// Opens a worker session and returns its lease ID. The worker keeps the tasks it claims as long as it calls heartbeat or
-// renew_lease.
+// Opens a worker's lease and returns its ID. The worker keeps the tasks it claims as long as it calls heartbeat or renew_lease.
 //
 // worker: a display name, 1 to 200 bytes. length: how long the lease lasts without a heartbeat, 100 ms to 30 days; default 30
 // seconds. Renew after a third of it.

@@ -1253,7 +1253,7 @@ create table pgqueue.worker_session ( -- type
 	lease_id uuid not null,
 	-- The worker's name.
 	worker text not null,
-	-- When the session started.
+	-- When the lease was opened.
 	opened_at timestamptz not null,
 	-- The time of the last heartbeat.
 	renewed_at timestamptz not null,
@@ -1271,7 +1271,7 @@ create table pgqueue.worker_session ( -- type
 	details jsonb,
 	-- The id, name and started_at of up to five longest-running tasks; null for none.
 	tasks jsonb,
-	-- When the lease expired, if reap_lost has closed the session; null for an open session.
+	-- When the lease expired, if reap_lost has closed it; null for an open lease.
 	lost_at timestamptz
 );
 
@@ -1339,7 +1339,7 @@ create table pgqueue.metrics ( -- view
 	paused integer,
 	-- Live workers in the namespace, as in list_workers; the same for all its queues.
 	workers bigint,
-	-- Expired worker sessions in the namespace that have not been reaped; the same for all its queues.
+	-- Expired leases in the namespace that have not been reaped; the same for all its queues.
 	expired_leases bigint
 );
 
@@ -1400,7 +1400,7 @@ create table pgqueue.task_view ( -- view
 	finished_at timestamptz,
 	-- When cancellation was requested, if it was.
 	cancel_requested_at timestamptz,
-	-- The worker session that claimed the task.
+	-- The lease under which the task was claimed.
 	lease_id uuid,
 	-- Identifies one run of the task, and increases with each claim of it.
 	lease_number integer not null,
@@ -1513,7 +1513,7 @@ create function pgqueue.claim(
 	batch_wait interval default null
 ) returns setof pgqueue.claimed_task;
 
--- Ends a worker session. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled,
+-- Closes a worker's lease. Its unfinished tasks become READY immediately, without using up an attempt, or DISCARDED if they were cancelled,
 -- have expired or have a LATEST follower. Returns the number of tasks released, or 0 if the lease no longer exists.
 create function pgqueue.close_lease(lease_id uuid, keep uuid[] default null, namespace text default null) returns bigint;
 
@@ -2343,9 +2343,8 @@ create function pgqueue.list_windows(
 	namespace text default null
 ) returns setof pgqueue.open_window;
 
--- Lists a namespace's open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with the same
--- worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default
--- 'default'.
+-- Lists a namespace's open leases with their queues and running tasks, and leases lost in the last day. Leases with the same worker and
+-- "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default 'default'.
 create function pgqueue.list_workers(namespace text default null) returns setof pgqueue.worker_session;
 
 -- Runs one bounded round of maintenance: reap_lost, archive_step, prune with release_stale, and wake_step. It does not call run_schedules.
@@ -2398,7 +2397,7 @@ create function pgqueue.open_group(
 	wait boolean default null
 ) returns pgqueue.receipt;
 
--- Opens a worker session and returns its lease ID. The worker keeps the tasks it claims as long as it calls heartbeat or renew_lease.
+-- Opens a worker's lease and returns its ID. The worker keeps the tasks it claims as long as it calls heartbeat or renew_lease.
 create function pgqueue.open_lease(
 	worker text,
 	length interval default null,

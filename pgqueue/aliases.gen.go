@@ -82,7 +82,7 @@ type Severity = gen.Severity
 //		FinishedAt *time.Time
 //		// When cancellation was requested, if it was.
 //		CancelRequestedAt *time.Time
-//		// The worker session that claimed the task.
+//		// The lease under which the task was claimed.
 //		LeaseID *uuid.UUID
 //		// Identifies one run of the task, and increases with each claim of it.
 //		LeaseNumber int
@@ -875,7 +875,7 @@ type QueueStat = gen.QueueStat
 //		LeaseID uuid.UUID
 //		// The worker's name.
 //		Worker string
-//		// When the session started.
+//		// When the lease was opened.
 //		OpenedAt time.Time
 //		// The time of the last heartbeat.
 //		RenewedAt time.Time
@@ -893,7 +893,7 @@ type QueueStat = gen.QueueStat
 //		Details json.RawMessage
 //		// The id, name and started_at of up to five longest-running tasks; nil for none.
 //		Tasks json.RawMessage
-//		// When the lease expired, if reap_lost has closed the session; nil for an open session.
+//		// When the lease expired, if reap_lost has closed it; nil for an open lease.
 //		LostAt *time.Time
 //	}
 type WorkerSession = gen.WorkerSession

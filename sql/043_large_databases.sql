@@ -91,6 +91,11 @@ begin
 end
 $$;
 
+comment on column pgqueue.task_view.lease_id is 'The lease under which the task was claimed.';
+comment on column pgqueue.worker_session.opened_at is 'When the lease was opened.';
+comment on column pgqueue.worker_session.lost_at is 'When the lease expired, if reap_lost has closed it; null for an open lease.';
+comment on column pgqueue.metrics.expired_leases is 'Expired leases in the namespace that have not been reaped; the same for all its queues.';
+
 alter type pgqueue._paced_turn add attribute paced boolean;
 comment on type pgqueue._paced_turn is
 'The result of _pass_paced_turn. gap and missing are as in _update_watch, notify and next_poll as in _update_waiters.';

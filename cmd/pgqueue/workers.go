@@ -16,7 +16,7 @@ func newWorkersCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "workers",
 		Short: "List workers and their running task counts",
-		Long: `Lists worker sessions. LEASE is the time left without another heartbeat. Once a
+		Long: `Lists workers' leases. LEASE is the time left without another heartbeat. Once a
 lease is EXPIRED, other workers or pgqueue reap reclaim its tasks, and the
 worker is listed as LOST for a day.`,
 		Example: `  pgqueue workers

@@ -44,4 +44,4 @@ begin
 end
 $$;
 comment on function pgqueue.list_workers is
-'Lists a namespace''s open worker sessions with their queues and running tasks, and sessions lost in the last day. Leases with the same worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default ''default''.';
+'Lists a namespace''s open leases with their queues and running tasks, and leases lost in the last day. Leases with the same worker and "pgqueue_instance" (see open_lease) are one row, which shows the newest lease and the tasks of all. namespace: default ''default''.';

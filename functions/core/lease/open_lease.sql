@@ -63,7 +63,7 @@ begin
 end
 $$;
 comment on function pgqueue.open_lease is
-'Opens a worker session and returns its lease ID. The worker keeps the tasks it claims as long as it calls heartbeat or renew_lease.
+'Opens a worker''s lease and returns its ID. The worker keeps the tasks it claims as long as it calls heartbeat or renew_lease.
 worker: a display name, 1 to 200 bytes. length: how long the lease lasts without a heartbeat, 100 ms to 30 days; default 30 seconds. Renew after a third of it.
 queues: 1 to 1000 queues to claim from unless a claim names others, or * for all; default {default}. task_names: 1 to 1000 task types that the worker can run; default all. Its claims skip other types.
 details: JSON describing the worker, such as its host and version, at most 1000 bytes; default none. list_workers shows it, along with the queues and task types. A worker that may replace its lease can give all of them the same unique "pgqueue_instance" here, to be listed once.

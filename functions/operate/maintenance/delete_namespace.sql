@@ -83,5 +83,5 @@ end
 $$;
 comment on function pgqueue.delete_namespace is
 'Deletes everything in a namespace except role grants and the audit log: tasks in every state, keys, windows, declared types, limits, weights, pauses, schedules, retention settings, statistics and queue state. Use it to reset tests or remove a tenant. Returns the number of tasks deleted. Other namespaces are not blocked.
-force: if true, delete even while a worker has an open session. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
+force: if true, delete even while a worker has an open lease. The worker keeps running, and its outcomes are rejected as LEASE_LOST. Default false. namespace: required.
 Errors: PQ009 a worker is active in the namespace, 22004 no namespace.';
