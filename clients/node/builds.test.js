@@ -13,7 +13,9 @@ function build(declined, other, list) {
   const Declined = named(declined);
   return async ({ steps }) => {
     const errors = list(Declined, named(other));
-    const error = await steps.run('card', () => Promise.reject(new Declined('no')), { errors }).catch((thrown) => thrown);
+    const error = await steps
+      .run('card', () => Promise.reject(new Declined('no')), { errors })
+      .catch((thrown) => thrown);
     await steps.sleep('due', 1);
     return error instanceof Declined ? 'declined' : error.constructor.name;
   };

@@ -80,7 +80,8 @@ for (const [setting, configure] of Object.entries({
     await rows("select pgqueue.declare_scope('one', capacity => 1)");
     const chain = Object.values(SUCCESSORS).flatMap((options) => [options, options]);
     const link = async ({ payload, steps }) => {
-      if (payload < chain.length) await steps.transaction('next', async (db) => void await enqueue(db, 'link', payload + 1, chain[payload]));
+      if (payload < chain.length)
+        await steps.transaction('next', async (db) => void (await enqueue(db, 'link', payload + 1, chain[payload])));
       else await (await steps.spawn('child', [{ taskName: 'ok' }])).awaitAll(3600);
     };
     const options = await configure(t);
@@ -164,7 +165,15 @@ test('prefetching stops behind long tasks among short ones, and resumes without 
   const held = "from pgqueue.task where status = 'RUNNING'";
   const count = async () => (await rows(`select count(*)::int ${held}`))[0][0];
   const long = () => until(`count(*) = 1 ${held}`); // lasts until the prefetched tasks are returned
-  const run = async (names) => Promise.all((await enqueueMany(pool, names.map((taskName, i) => ({ taskName, priority: -i })))).map(resultOf));
+  const run = async (names) =>
+    Promise.all(
+      (
+        await enqueueMany(
+          pool,
+          names.map((taskName, i) => ({ taskName, priority: -i })),
+        )
+      ).map(resultOf),
+    );
   await withWorker({ concurrency: 1, prefetch: 20 }, { ok, long, count }, async () => {
     await run(['long', 'ok', 'long', 'ok', 'long', 'ok']);
     assert.deepEqual(await rows('select max(lease_number) from pgqueue.task'), [[3]]); // claimed, returned and claimed

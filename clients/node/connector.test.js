@@ -8,7 +8,8 @@ import { Connector, parse } from './worker/connector.js';
 import { connect } from './worker/index.js';
 
 const { host, port, user, password, database } = new pg.Client(process.env.DATABASE_URL);
-const urlWith = (params) => `postgres:///${database}?${new URLSearchParams({ host, port, user, password: password ?? '', ...params })}`;
+const urlWith = (params) =>
+  `postgres:///${database}?${new URLSearchParams({ host, port, user, password: password ?? '', ...params })}`;
 
 /** Starts a server that passes each connection to a function, and returns its port. */
 async function listen(t, onConnection) {

@@ -29,19 +29,28 @@ test('beside a full pool, calls that hang do not block the others', async (t) =>
   const passed = once(events, 'passed');
   intercept(t, 'set_progress', 4, (send) => passed.then(send));
   const receipts = await enqueueMany(pool, Array(5).fill({ taskName: 'report' }));
-  await withWorker({ pool: own }, { report: (task) => task.setProgress(1).then(() => events.emit('passed')) }, async () => {
-    assert.equal((await Promise.all(receipts.map(resultOf))).filter(Boolean).length, 1);
-  }).finally(() => held.release());
+  await withWorker(
+    { pool: own },
+    { report: (task) => task.setProgress(1).then(() => events.emit('passed')) },
+    async () => {
+      assert.equal((await Promise.all(receipts.map(resultOf))).filter(Boolean).length, 1);
+    },
+  ).finally(() => held.release());
 });
 
 test('connections that fail as the pool hands them over cost no attempt', async (t) => {
   let stale = 0;
-  const own = newPool(t).on('acquire', (client) => stale-- > 0 && process.nextTick(() => client.emit('error', new Error('restart'))));
+  const own = newPool(t).on(
+    'acquire',
+    (client) => stale-- > 0 && process.nextTick(() => client.emit('error', new Error('restart'))),
+  );
   const handler = (task) => {
     stale = 8;
     return one(task);
   };
-  await withWorker({ pool: own }, { handler }, async () => assert.equal(await perform('handler', null, { maxAttempts: 1 }), 1));
+  await withWorker({ pool: own }, { handler }, async () =>
+    assert.equal(await perform('handler', null, { maxAttempts: 1 }), 1),
+  );
   await withWorker({ pool: own }, { handler }, () => {});
   assert.equal(own.listenerCount('error'), 1);
 });
@@ -82,7 +91,10 @@ test('a full worker polls at its timer, when it loses or regains notifications, 
     return results;
   });
   await enqueue(pool, 'hold');
-  const worker = new Worker({ url, queues: ['default'], concurrency: 1, logger: recorder() }, { hold: () => once(events, 'end') });
+  const worker = new Worker(
+    { url, queues: ['default'], concurrency: 1, logger: recorder() },
+    { hold: () => once(events, 'end') },
+  );
   const running = worker.run();
   t.after(() => Promise.all([events.emit('end'), worker.stop(), running]));
   assert.deepEqual([await waits(), await waits(), await waits()], [true, true, true]);
@@ -110,8 +122,14 @@ test('a final failure is one error, with its fields in pino', async (t) => {
     intercept(t, 'pgqueue.fail(', 1, (send) => send().then(lost));
     await assert.rejects(perform('unanswered', null, { maxAttempts: 1 }));
   });
-  assert.deepEqual(lines.filter(({ level }) => level === 50).map((line) => [line.taskName, line.attempt, line.err.type]),
-    [['bug', 2, 'TypeError'], ['nul', 1, 'Discard'], ['unanswered', 1, 'TypeError']]);
+  assert.deepEqual(
+    lines.filter(({ level }) => level === 50).map((line) => [line.taskName, line.attempt, line.err.type]),
+    [
+      ['bug', 2, 'TypeError'],
+      ['nul', 1, 'Discard'],
+      ['unanswered', 1, 'TypeError'],
+    ],
+  );
   assert.match(lines[0].err.stack, /at bug /);
 });
 
@@ -137,7 +155,9 @@ test('usage survives a rollback, and a key that the task lacks is only a warning
 
 test('awaitResult names an outage at its timeout, and gives up on a client that cannot reconnect', async () => {
   const { taskId } = await enqueue(pool, 'pending');
-  await assert.rejects(awaitResult({ query: lost }, taskId, { timeout: 0.01 }), ({ cause }) => /terminated/.test(cause));
+  await assert.rejects(awaitResult({ query: lost }, taskId, { timeout: 0.01 }), ({ cause }) =>
+    /terminated/.test(cause),
+  );
   const client = (await connect(url)).on('error', () => {});
   await Promise.all([
     assert.rejects(awaitResult(client, taskId), /not queryable/), until('pg_terminate_backend($1)', client.processID),

@@ -35,7 +35,8 @@ async function check(send, { strictKeys, logger }) {
 }
 
 test('a window below 1 ms is only a warning', async () => {
-  const declare = ({ taskName, windowLength }, options) => declareTask(pool, taskName, { windowKeyRequired: true, windowLength }, options);
+  const declare = ({ taskName, windowLength }, options) =>
+    declareTask(pool, taskName, { windowKeyRequired: true, windowLength }, options);
   for (const path of [...Object.values(paths), declare]) {
     const options = { strictKeys: true, logger: recorder() };
     for (const [windowLength, warnings] of [[0.001, 0], [0.0005, 1], [0.0006, 1]]) {
@@ -65,7 +66,9 @@ for (const strictKeys of [false, true]) {
 }
 
 test('TestTask takes strictKeys', async () => {
-  const task = new TestTask(({ steps }) => steps.spawn('a', [{ taskName: 'mail', activeKey: undefined }]), null, { strictKeys: true });
+  const task = new TestTask(({ steps }) => steps.spawn('a', [{ taskName: 'mail', activeKey: undefined }]), null, {
+    strictKeys: true,
+  });
   assert.match((await task.run()).error.message, /^requests\[0\]: .*activeKey is undefined/);
 });
 
@@ -73,7 +76,8 @@ test('a request that falls back to a former template is logged once', async () =
   await pool.query("select pgqueue.declare_task('moved', active_key_template => 'order:{$.id}', release => 1)");
   await pool.query("select pgqueue.declare_task('moved', active_key_template => 'v2:{$.shop_id}:{$.id}', release => 2)");
   const request = { taskName: 'moved', payload: { shop: 'eu', id: 1 } };
-  const spawn = (child, options) => withWorker(options, { parent: ({ steps }) => steps.spawn('s', [child]).then(() => null) }, () => perform('parent'));
+  const spawn = (child, options) =>
+    withWorker(options, { parent: ({ steps }) => steps.spawn('s', [child]).then(() => null) }, () => perform('parent'));
   for (const path of [paths.enqueue, paths.enqueueMany, spawn]) {
     const logger = recorder();
     await path(request, { logger });
@@ -87,7 +91,10 @@ test('key templates', async () => {
   await declareTask(pool, 'hook', { windowKeyTemplate: '{$.shop}:{$.id}', windowLength: 60 });
   await enqueue(pool, 'ship', { shop: 'a', id: 1 }, { activeKey: 'order:a:1' });
   const requests = ['ship', 'hook', 'hook'].map((taskName) => ({ taskName, payload: { shop: 'a', id: 1 } }));
-  assert.deepEqual((await enqueueMany(pool, requests)).map((receipt) => receipt.duplicateMatch), ['ACTIVE', null, 'WINDOW']);
+  assert.deepEqual(
+    (await enqueueMany(pool, requests)).map((receipt) => receipt.duplicateMatch),
+    ['ACTIVE', null, 'WINDOW'],
+  );
   await assert.rejects(enqueue(pool, 'hook', { id: 1 }), { name: 'KeyRequiredError' });
   await declareTask(pool, 'hook');
   assert.equal((await enqueue(pool, 'hook', { id: 1 })).disposition, 'CREATED');
@@ -99,7 +106,10 @@ test('a declaration logs the key that it omits, once', async () => {
     assert.deepEqual(await declareTask(pool, 'omit', settings, { logger }), []);
   }
   for (const name of 'abb') await declareSchedules(pool, 'app', [{ name, every: 3600, task: { taskName: 'omit' } }], { logger });
-  assert.deepEqual(logger.lines.map(({ message }) => /omits: (.*)\. To keep/.exec(message)[1]), ["active_key_required => 'true'", '["a"]']);
+  assert.deepEqual(
+    logger.lines.map(({ message }) => /omits: (.*)\. To keep/.exec(message)[1]),
+    ["active_key_required => 'true'", '["a"]'],
+  );
 });
 
 test('a delay of zero makes a waiting task due', async () => {
@@ -108,15 +118,22 @@ test('a delay of zero makes a waiting task due', async () => {
 });
 
 test('completing on a pool gets a warning', async () => {
-  const handlers = { pooled: (task) => task.complete(pool), right: (task) => task.transaction((db) => task.complete(db)) };
+  const handlers = {
+    pooled: (task) => task.complete(pool),
+    right: (task) => task.transaction((db) => task.complete(db)),
+  };
   const lines = await withWorker({}, handlers, async () => {
     for (const name of ['pooled', 'pooled', 'right']) await perform(name);
   });
-  assert.deepEqual(lines.filter(({ message }) => message.includes('got a pool')).map(({ taskName }) => taskName), ['pooled']);
+  assert.deepEqual(
+    lines.filter(({ message }) => message.includes('got a pool')).map(({ taskName }) => taskName),
+    ['pooled'],
+  );
 });
 
 test('only a handler that gets itself back is warned, and both remedies work', async (t) => {
-  const again = async (db, { name }, options) => (await enqueue(db, name, null, { activeKey: 'k', delay: 3600, ...options })).disposition;
+  const again = async (db, { name }, options) =>
+    (await enqueue(db, name, null, { activeKey: 'k', delay: 3600, ...options })).disposition;
   const handlers = {
     single: async (task) => [await again(pool, task), await again(pool, task)],
     batch: ({ transaction }) => transaction((db) => enqueueMany(db, [{ taskName: 'batch', activeKey: 'k' }])),

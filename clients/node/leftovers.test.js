@@ -59,7 +59,8 @@ const harmless = {
   'late listener': (db) => () => db.on('notice', assert.fail),
   release: (db) => db.release?.() ?? ignore,
   'removed listener': (db) => db.on('notice', assert.fail).off('notice', assert.fail) && ignore,
-  property: (db) => Object.assign(db, { tenant: 'a' }) && ((next) => assert.deepEqual([db.tenant, next.tenant], ['a', undefined])),
+  property: (db) =>
+    Object.assign(db, { tenant: 'a' }) && ((next) => assert.deepEqual([db.tenant, next.tenant], ['a', undefined])),
 };
 const closing = {
   connection: ({ connection }) => () => connection.query(FAILING),

@@ -22,7 +22,9 @@ const onPostgresJs = drizzlePostgres(postgres(server));
 const sequelize = new Sequelize({ ...server, dialect: 'postgres', logging: false });
 const typeorm = await new DataSource({ ...server, type: 'postgres' }).initialize();
 
-after(() => Promise.all([builder.destroy(), postgresJs.end(), onPostgresJs.$client.end(), sequelize.close(), typeorm.destroy()]));
+after(() =>
+  Promise.all([builder.destroy(), postgresJs.end(), onPostgresJs.$client.end(), sequelize.close(), typeorm.destroy()]),
+);
 
 // Each calls work with the db argument and a function that runs SQL, and commits unless work throws.
 const transactions = {
@@ -42,7 +44,8 @@ const transactions = {
   'drizzle on postgres.js': (work) => onPostgresJs.transaction((tx) => work(tx, (sql) => tx.execute(sql))),
   'postgres.js': (work) => postgresJs.begin((tx) => work(tx, (sql) => tx.unsafe(sql))),
   typeorm: (work) => typeorm.transaction((manager) => work(manager, (sql) => manager.query(sql))),
-  sequelize: (work) => sequelize.transaction((transaction) => work(transaction, (sql) => sequelize.query(sql, { transaction }))),
+  sequelize: (work) =>
+    sequelize.transaction((transaction) => work(transaction, (sql) => sequelize.query(sql, { transaction }))),
 };
 
 for (const [name, transaction] of Object.entries(transactions)) {
@@ -53,7 +56,8 @@ for (const [name, transaction] of Object.entries(transactions)) {
 
   test(`a task commits with a transaction of ${name}`, async () => {
     const place = 'insert into shop_order (id) values (1)';
-    const committed = async () => (await rows('select (select count(*) from shop_order), (select count(*) from pgqueue.task)')).join();
+    const committed = async () =>
+      (await rows('select (select count(*) from shop_order), (select count(*) from pgqueue.task)')).join();
 
     await assert.rejects(transaction(async (db, execute) => {
       await execute(place);
@@ -95,7 +99,8 @@ for (const [name, transaction] of Object.entries(transactions)) {
       await enqueueMany(db, [{ taskName: 'mail', payload: { id: 2n ** 63n }, runAfter }]);
     });
     assert.deepEqual(await rows("select payload ->> 'id', priority, run_after from pgqueue.task"), Array(2).fill([`${2n ** 63n}`, 3, runAfter]));
-    const batch = (activeKey) => transaction((db) => enqueueMany(db, [{ taskName: 'mail', activeKey }], { wait: false }));
+    const batch = (activeKey) =>
+      transaction((db) => enqueueMany(db, [{ taskName: 'mail', activeKey }], { wait: false }));
     await assert.rejects(batch(''), (error) => error instanceof pgqueue.InvalidKeyError && error.detail.ordinal === 1);
     await transactions.pg(async (holder) => {
       await enqueue(holder, 'mail', null, { activeKey: 'k' });
@@ -113,7 +118,9 @@ test('awaitResult outlasts a lost connection of each library', async () => {
   pool.on('error', () => {}); // as pg requires
   await transactions.pg(async (db) => {
     await db.query('lock table pgqueue.task_live');
-    results = Promise.all(instances.map((instance) => pgqueue.awaitResult(instance, taskId, { timeout: 60 }).catch(String)));
+    results = Promise.all(
+      instances.map((instance) => pgqueue.awaitResult(instance, taskId, { timeout: 60 }).catch(String)),
+    );
     await until(`count(*) = $1 ${blocked}`, instances.length);
     await rows(`select pg_terminate_backend(pid) ${blocked}`);
   });
@@ -124,7 +131,10 @@ test('every SQL argument is an option', async () => {
   const [[names]] = await rows("select proargnames[3:] from pg_proc where oid = 'pgqueue.enqueue'::regproc");
   const error = await enqueue(pool, 'mail', null, { active_key: 'k' }).catch((thrown) => thrown);
   const [, options] = error.message.match(/^unknown option active_key, there are: (.*)/);
-  assert.deepEqual(options.split(', ').sort(), names.map((name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())).sort());
+  assert.deepEqual(
+    options.split(', ').sort(),
+    names.map((name) => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())).sort(),
+  );
 });
 
 test('options', async () => {
@@ -187,13 +197,19 @@ test('a LargeInteger is a parameter', async () => {
 test('batches', async () => {
   const keyed = { taskName: 'mail', payload: 2n ** 63n, unique: true, delay: 60, resourceKeys: ['a'], resourceCosts: { a: 2 } };
   const requests = [keyed, keyed, { taskName: 'report', after: [1], needsSuccess: false }, { taskName: 'mail', activeKey: '' }];
-  await assert.rejects(enqueueMany(pool, requests), (error) => error instanceof pgqueue.InvalidKeyError && error.detail.ordinal === 4);
+  await assert.rejects(
+    enqueueMany(pool, requests),
+    (error) => error instanceof pgqueue.InvalidKeyError && error.detail.ordinal === 4,
+  );
   await assert.rejects(enqueueMany(pool, [keyed, { ...keyed, namespace: 'other' }]), /requests\[1\]: unknown option namespace/);
   await assert.rejects(enqueueMany(pool, [null]), pgqueue.InvalidArgumentError);
   await assert.rejects(enqueueMany(url, []), /db must be/);
   assert.deepEqual(await enqueueMany(pool, []), []);
   const outcomes = await enqueueMany(pool, requests, { continueOnConflict: true });
-  assert.deepEqual(outcomes.map((outcome) => outcome.disposition ?? outcome.code), ['CREATED', 'REUSED', 'CREATED', 'PQ006']);
+  assert.deepEqual(
+    outcomes.map((outcome) => outcome.disposition ?? outcome.code),
+    ['CREATED', 'REUSED', 'CREATED', 'PQ006'],
+  );
   assert.deepEqual(await rows("select payload::text from pgqueue.task where name = 'mail'"), [['9223372036854775808']]);
 });
 
@@ -203,7 +219,8 @@ test('an older release cannot undo a declaration', async () => {
     const options = { release, logger: { warn: (message) => logged.push(message) } };
     return [...await declareTask(pool, 'mail', settings, options), ...await declareSchedules(pool, 'shop', schedules, options)];
   };
-  const stored = () => rows('select queue, fairness_key, array(select name from pgqueue.list_schedules()) from pgqueue.task_type');
+  const stored = () =>
+    rows('select queue, fairness_key, array(select name from pgqueue.list_schedules()) from pgqueue.task_type');
   assert.deepEqual(await declare(2, { queue: 'new', fairnessKey: 'f' }, [{ name: 'hourly', every: 3600, catchUp: 60, task: { taskName: 'mail' } }]), []);
   assert.deepEqual(await declare(1, { queue: 'old' }, []), logged);
   assert.deepEqual([logged.length, await stored()], [2, [['new', 'f', ['hourly']]]]);

@@ -5,17 +5,40 @@ import { test } from 'node:test';
 import { pool, rows, withWorker } from './fixture.js';
 import { awaitResult, enqueue, NoKey, sendSignal, TestTask } from './worker/index.js';
 
-const parts = (steps, ...payloads) => steps.spawn('parts', payloads.map((payload) => ({ taskName: payload ? 'child' : 'unhandled', payload })));
-const describe = (error) => [error.constructor.name, ...error.children?.map((child) => child.result ?? child.status) ?? []].join();
+const parts = (steps, ...payloads) =>
+  steps.spawn(
+    'parts',
+    payloads.map((payload) => ({ taskName: payload ? 'child' : 'unhandled', payload })),
+  );
+const describe = (error) =>
+  [error.constructor.name, ...(error.children?.map((child) => child.result ?? child.status) ?? [])].join();
 const child = ({ payload }) => (payload === 'bad' ? Promise.reject(new Error('boom')) : payload);
 
 // Each has a handler, and its result or final status.
 const cases = {
-  all: [async ({ steps }) => (await (await parts(steps, 'a', 'b')).awaitAll(3600)).map(({ result }) => result), ['a', 'b']],
-  partial: [async ({ steps }) => (await parts(steps, 'a', 'bad')).awaitAll(3600).catch(describe), 'Unsuccessful,a,FAILED'],
-  first: [async ({ steps }) => (await parts(steps, null, 'bad')).awaitFirst(3600).catch(describe), 'Unsuccessful,READY,FAILED'],
+  all: [
+    async ({ steps }) => (await (await parts(steps, 'a', 'b')).awaitAll(3600)).map(({ result }) => result),
+    ['a', 'b'],
+  ],
+  partial: [
+    async ({ steps }) => (await parts(steps, 'a', 'bad')).awaitAll(3600).catch(describe),
+    'Unsuccessful,a,FAILED',
+  ],
+  first: [
+    async ({ steps }) => (await parts(steps, null, 'bad')).awaitFirst(3600).catch(describe),
+    'Unsuccessful,READY,FAILED',
+  ],
   firstSuccess: [async ({ steps }) => (await (await parts(steps, 'bad', null, 'c')).awaitFirstSuccess(3600)).index, 2],
-  branches: [async ({ steps }) => Promise.all([parts(steps, 'a').then((c) => c.awaitFirst(3600)).then((c) => c.result), steps.run('b', () => 1)]), ['a', 1]],
+  branches: [
+    async ({ steps }) =>
+      Promise.all([
+        parts(steps, 'a')
+          .then((c) => c.awaitFirst(3600))
+          .then((c) => c.result),
+        steps.run('b', () => 1),
+      ]),
+    ['a', 1],
+  ],
   none: [async ({ steps }) => {
     const children = await parts(steps);
     return [await children.awaitAll(1), await children.awaitFirst(1).catch(describe)];
@@ -29,13 +52,24 @@ const cases = {
     await steps.sleep('nap', 0.2);
     return error;
   }, 'InvalidArgumentError'],
-  signals: [async ({ steps }) => String((await steps.awaitAnySignal('any', 3600, ['no', 'go'])).value), '9007199254740993'],
+  signals: [
+    async ({ steps }) => String((await steps.awaitAnySignal('any', 3600, ['no', 'go'])).value),
+    '9007199254740993',
+  ],
   members: [async ({ steps }) => {
-    const error = await steps.run('any', () => Promise.any([Promise.reject(new RangeError('inner'))])).catch((thrown) => thrown);
+    const error = await steps
+      .run('any', () => Promise.any([Promise.reject(new RangeError('inner'))]))
+      .catch((thrown) => thrown);
     await steps.sleep('nap', 0.2);
     return String(error.errors);
   }, 'RangeError: inner'],
-  retried: [async ({ steps, attempt }) => [await steps.run('a', () => attempt), await steps.run('b', () => assert.equal(attempt, 2))], [1, null]],
+  retried: [
+    async ({ steps, attempt }) => [
+      await steps.run('a', () => attempt),
+      await steps.run('b', () => assert.equal(attempt, 2)),
+    ],
+    [1, null],
+  ],
   completed: [(task) => task.transaction((db) => task.complete(db, 7)).then(() => globalThis), 7],
   nested: [(task) => task.transaction(() => task.steps.sleep('nap', 1)), 'FAILED'],
   circular: [() => globalThis, 'DISCARDED'],

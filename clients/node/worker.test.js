@@ -8,7 +8,8 @@ import { FULL_POLL, newPool, perform, pool, resultOf, rows, until, url, withWork
 import { awaitResult, enqueue, enqueueMany, ResultTimeout, UnknownTaskError, Worker } from './worker/index.js';
 
 const bad = () => assert.fail();
-const sql = ({ payload, transaction }) => transaction(async (db) => (await db.query({ text: payload, rowMode: 'array' })).rows[0]);
+const sql = ({ payload, transaction }) =>
+  transaction(async (db) => (await db.query({ text: payload, rowMode: 'array' })).rows[0]);
 
 test('middleware and logger', async () => {
   const wrap = (name) => async (task, next) => `${name}(${await next()})`;
@@ -28,14 +29,22 @@ test('a logger that throws does not lose an outcome', () => withWorker({ logger:
 
 test('a result that only the database finds too large', () => {
   const result = Array(4000).fill(1e308);
-  return withWorker({}, { returned: () => result, completed: (task) => task.transaction((db) => task.complete(db, result)) }, async () => {
-    for (const name of ['returned', 'completed']) await assert.rejects(perform(name), { status: 'DISCARDED', message: /cannot be stored/ });
-  });
+  return withWorker(
+    {},
+    { returned: () => result, completed: (task) => task.transaction((db) => task.complete(db, result)) },
+    async () => {
+      for (const name of ['returned', 'completed'])
+        await assert.rejects(perform(name), { status: 'DISCARDED', message: /cannot be stored/ });
+    },
+  );
 });
 
 test('outcomes share a statement, and a locked task delays no other', async (t) => {
   const payloads = ['null', null, '"\\\',{}', [{}], ...Array(20).keys()];
-  const [locked, ...others] = await enqueueMany(pool, [0, ...payloads].map((payload) => ({ taskName: 'echo', payload })));
+  const [locked, ...others] = await enqueueMany(
+    pool,
+    [0, ...payloads].map((payload) => ({ taskName: 'echo', payload })),
+  );
   const locker = await pool.connect();
   t.after(() => locker.release(true));
   let lock;
@@ -60,7 +69,9 @@ test('prefetched tasks wait for a slot, and return to the queue behind a slow ha
     events.push(await payload);
     return attempt;
   };
-  await withWorker({ concurrency: 1, prefetch: 5 }, { step }, async () => assert.deepEqual(await Promise.all(receipts.map(resultOf)), [1, 1, 1, 1]));
+  await withWorker({ concurrency: 1, prefetch: 5 }, { step }, async () =>
+    assert.deepEqual(await Promise.all(receipts.map(resultOf)), [1, 1, 1, 1]),
+  );
   assert.equal(events.join(''), '00112233');
 });
 
@@ -117,7 +128,9 @@ for (const pipeline of [false, true]) {
     const named = `${url}${url.includes('?') ? '&' : '?'}application_name=leaving`;
     const own = pipeline ? new pg.Pool({ connectionString: named, pipeline }) : undefined;
     await enqueue(pool, 'sql', 'select pg_sleep(600)');
-    await withWorker({ url: named, pool: own, shutdown: 0.01 }, { sql }, () => until(`count(*) = 1 ${sessions} and wait_event = 'PgSleep'`));
+    await withWorker({ url: named, pool: own, shutdown: 0.01 }, { sql }, () =>
+      until(`count(*) = 1 ${sessions} and wait_event = 'PgSleep'`),
+    );
     await own?.end();
     await until(`count(*) = 0 ${sessions}`);
     assert.deepEqual(await rows('select status, attempt from pgqueue.task'), [['READY', 0]]);
@@ -203,9 +216,15 @@ test('a missing or old schema names the command to run', async () => {
 });
 
 test('with one slot, a task takes one poll and one plain completion', async (t) => {
-  await enqueueMany(pool, [false, false, true].map((last) => ({ taskName: 'one', payload: last, priority: last ? 0 : 1 })));
+  await enqueueMany(
+    pool,
+    [false, false, true].map((last) => ({ taskName: 'one', payload: last, priority: last ? 0 : 1 })),
+  );
   const { mock } = t.mock.method(pg.Client.prototype, 'query');
-  const worker = new Worker({ url, queues: ['default'], concurrency: 1 }, { one: ({ payload }) => payload && worker.stop() });
+  const worker = new Worker(
+    { url, queues: ['default'], concurrency: 1 },
+    { one: ({ payload }) => payload && worker.stop() },
+  );
   await worker.run();
   const calls = mock.calls.map((call) => call.arguments[0].text).filter((text) => !FULL_POLL.test(text))
     .flatMap((text) => /pgqueue\.(poll|complete\w*)/.exec(text)?.[1] ?? []);
@@ -220,7 +239,9 @@ test('an encrypted task is left to a worker with the key', async () => {
     data: 'M4nVQv+rEzvx8wSfrBRohTMo7IG4EFkfLfcL2/n0Wl0Q9LLPVz9nBU19BXI7pBQu3UE766gX/pvjkDsi',
   };
   const { taskId } = await enqueue(pool, 'charge', envelope, { priority: 1 });
-  await withWorker({}, { charge: ({ payload }) => payload }, async () => assert.equal(await perform('charge', 'plain'), 'plain'));
+  await withWorker({}, { charge: ({ payload }) => payload }, async () =>
+    assert.equal(await perform('charge', 'plain'), 'plain'),
+  );
   assert.deepEqual(await rows('select status, attempt, lease_number from pgqueue.task where id = $1', taskId), [['READY', 0, 0]]);
   assert.deepEqual(await rows("select id from pgqueue.claim(pgqueue.open_lease('test', codec_keys => $1))", [envelope.key]), [[taskId]]);
 });

@@ -70,7 +70,10 @@ func TestBrowser_LeaveDuringAnUpdate(t *testing.T) {
 	s := newSite(t, pgqueueui.Options{})
 	s.stallUpdates.Store(true)
 	for _, leave := range []func(){
-		func() { s.tabTo("Tasks"); s.press(kb.Enter) },
+		func() {
+			s.tabTo("Tasks")
+			s.press(kb.Enter)
+		},
 		func() { s.open("/tasks") },
 	} {
 		s.open("/")

@@ -74,7 +74,10 @@ func TestZ1_SequencesUnderFaults(t *testing.T) {
 	defer pool.Close()
 	var next atomic.Int64
 	var producers sync.WaitGroup
-	defer func() { stop(); producers.Wait() }()
+	defer func() {
+		stop()
+		producers.Wait()
+	}()
 	for range 8 {
 		producers.Go(func() { produceSequenced(ctx, pool, &next) })
 	}

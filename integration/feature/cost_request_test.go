@@ -70,7 +70,10 @@ func TestS21_EveryRequest(t *testing.T) {
 			}
 		},
 		"older clients and releases keep them": func(t *testing.T, q costEnv) {
-			want := func(costs string) { t.Helper(); q.wantCosts(q.EnqueueItems(t, "["+askItem+"]")[0], costs) }
+			want := func(costs string) {
+				t.Helper()
+				q.wantCosts(q.EnqueueItems(t, "["+askItem+"]")[0], costs)
+			}
 			q.do("declare_task", "'ask', keep_limits => true")
 			NoError(t, q.Client(t).Register(t.Context(), pgqueue.Define("ask", pgqueue.TaskOptions[int]{})))
 			want(askCost)

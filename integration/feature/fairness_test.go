@@ -220,7 +220,10 @@ func TestJ5_ClaimsStayCheap(t *testing.T) {
 			"future":       func(q FairnessEnv) { manyKeys(q, "1 day") },
 			"other types":  func(q FairnessEnv) { manyKeys(q, "0") },
 			"their timers": func(q FairnessEnv) { manyKeys(q, "1 s") },
-			"claimed":      func(q FairnessEnv) { q.Load(t, "a", crowd); q.Turns(t, q.Pool, crowd) },
+			"claimed": func(q FairnessEnv) {
+				q.Load(t, "a", crowd)
+				q.Turns(t, q.Pool, crowd)
+			},
 		} {
 			q := base.InNewNamespace(t).Handling(t, "a", "b", "c")
 			prepare(q)

@@ -140,7 +140,10 @@ func TestG2_LastTwoCompleteConcurrently(t *testing.T) {
 		Exec(t, first, "begin")
 		e.Complete(t, first, running[ids[0]])
 		done := make(chan struct{})
-		go func() { defer close(done); e.Complete(t, second, running[ids[1]]) }()
+		go func() {
+			defer close(done)
+			e.Complete(t, second, running[ids[1]])
+		}()
 		pgtest.WaitBlocked(t, e.Pool, second.PgConn().PID())
 		Exec(t, first, "commit")
 		Wait(t, done)
@@ -181,7 +184,10 @@ func TestG8_RetryMeetsDiscard(t *testing.T) {
 	Exec(t, ending, "begin")
 	e.Complete(t, ending, running[ids[1]])
 	done := make(chan struct{})
-	go func() { defer close(done); e.Retry(t, retrying, ids[0]) }()
+	go func() {
+		defer close(done)
+		e.Retry(t, retrying, ids[0])
+	}()
 	pgtest.WaitBlocked(t, e.Pool, retrying.PgConn().PID())
 	Exec(t, ending, "commit")
 	Wait(t, done)

@@ -159,7 +159,10 @@ func (f *fakeTB) FailNow() { runtime.Goexit() }
 func (f *fakeTB) Errorf(format string, args ...any) {
 	f.messages = append(f.messages, fmt.Sprintf(format, args...))
 }
-func (f *fakeTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); f.FailNow() }
+func (f *fakeTB) Fatalf(format string, args ...any) {
+	f.Errorf(format, args...)
+	f.FailNow()
+}
 
 func TestDifferencesAreReported(t *testing.T) {
 	slow.Test(t)
@@ -213,7 +216,10 @@ func TestStepThatGoesAway(t *testing.T) {
 	t.Parallel()
 	spec := Spec{Sessions: []Session{{Name: "a", Steps: []Step{
 		{Name: "error", Do: func(context.Context, *pgx.Conn) error { return errors.New("plain") }},
-		{Name: "exit", Do: func(context.Context, *pgx.Conn) error { runtime.Goexit(); return nil }},
+		{Name: "exit", Do: func(context.Context, *pgx.Conn) error {
+			runtime.Goexit()
+			return nil
+		}},
 	}}}}
 	for step, want := range map[string]string{"error": "plain", "exit": "ended without returning"} {
 		fake := &fakeTB{TB: t}

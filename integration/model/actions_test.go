@@ -105,7 +105,10 @@ func (g *generator) next() *call {
 	}
 	for {
 		n := g.random.IntN(total)
-		i := slices.IndexFunc(actions, func(a action) bool { n -= a.weight; return n < 0 })
+		i := slices.IndexFunc(actions, func(a action) bool {
+			n -= a.weight
+			return n < 0
+		})
 		if g.uses[actions[i].feature] {
 			return actions[i].generate(g)
 		}

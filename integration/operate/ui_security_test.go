@@ -161,7 +161,10 @@ func TestUI_Sessions(t *testing.T) {
 	}
 	wantStatus := func(what string, site UIEnv, c *http.Cookie, want int) {
 		t.Helper()
-		host := func(r *http.Request) { r.AddCookie(c); r.Host = "queue.test:7432" }
+		host := func(r *http.Request) {
+			r.AddCookie(c)
+			r.Host = "queue.test:7432"
+		}
 		if got := site.Send(t, http.MethodGet, "/tasks", nil, host); got.StatusCode != want {
 			t.Errorf("%s: %s, want %d", what, got.Status, want)
 		}
@@ -172,7 +175,10 @@ func TestUI_Sessions(t *testing.T) {
 		t.Errorf("two sign-ins have the cookies %s and %s", first, second)
 	}
 	wantStatus("the same token at another server", restarted, first, http.StatusUnauthorized)
-	signOut := func(r *http.Request) { r.AddCookie(first); onPort(r) }
+	signOut := func(r *http.Request) {
+		r.AddCookie(first)
+		onPort(r)
+	}
 	if got := site.Send(t, http.MethodPost, "/signout", nil, signOut); got.StatusCode != http.StatusSeeOther || got.Cookies()[0].Name != first.Name || got.Cookies()[0].MaxAge >= 0 {
 		t.Errorf("signing out: %s, %v", got.Status, got.Header)
 	}
@@ -188,7 +194,10 @@ func TestUI_Sessions(t *testing.T) {
 		}
 	}
 
-	behindTLS := signIn(func(r *http.Request) { r.Host = "queue.test"; r.Header.Set("X-Forwarded-Proto", "https") })
+	behindTLS := signIn(func(r *http.Request) {
+		r.Host = "queue.test"
+		r.Header.Set("X-Forwarded-Proto", "https")
+	})
 	if !behindTLS.Secure || behindTLS.Name != "__Host-pgqueue" || behindTLS.Path != "/" {
 		t.Errorf("behind a proxy with TLS the cookie is %s", behindTLS)
 	}

@@ -16,12 +16,18 @@ type fakeTB struct {
 
 func (f *fakeTB) Helper()      {}
 func (f *fakeTB) Failed() bool { return f.failed }
-func (f *fakeTB) FailNow()     { f.failed = true; runtime.Goexit() }
+func (f *fakeTB) FailNow() {
+	f.failed = true
+	runtime.Goexit()
+}
 func (f *fakeTB) Errorf(format string, args ...any) {
 	f.failed = true
 	f.messages = append(f.messages, fmt.Sprintf(format, args...))
 }
-func (f *fakeTB) Fatalf(format string, args ...any) { f.Errorf(format, args...); f.FailNow() }
+func (f *fakeTB) Fatalf(format string, args ...any) {
+	f.Errorf(format, args...)
+	f.FailNow()
+}
 
 // fails runs work with a fake testing.TB, and checks that work reports a failure whose message contains want.
 func fails(t *testing.T, want string, work func(testing.TB)) {

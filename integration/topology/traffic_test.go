@@ -50,7 +50,10 @@ func startTraffic(t *testing.T, c *cluster.Cluster) *traffic {
 	t.Cleanup(router.Close)
 	var producers, workers sync.WaitGroup
 	producing, stop := context.WithCancel(t.Context())
-	load := &traffic{stopProducers: func() { stop(); producers.Wait() }}
+	load := &traffic{stopProducers: func() {
+		stop()
+		producers.Wait()
+	}}
 	t.Cleanup(workers.Wait)
 	t.Cleanup(load.stopProducers)
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))

@@ -48,7 +48,9 @@ func newStepRunner(t *testing.T, h *ClientEnv, connections int, options ...pgtes
 	NoError(t, err)
 	r := stepRunner{&env, pgqueue.Define("step", pgqueue.TaskOptions[int]{MaxAttempts: 1}), make(chan stepHandler, 1)}
 	w := env.NewWorker(func(c *pgqueue.WorkerConfig) { c.Concurrency = connections })
-	pgqueue.Handle(w, r.kind, func(ctx context.Context, task *pgqueue.Task[int]) error { return (<-r.handlers)(ctx, task) })
+	pgqueue.Handle(w, r.kind, func(ctx context.Context, task *pgqueue.Task[int]) error {
+		return (<-r.handlers)(ctx, task)
+	})
 	StartWorker(t, w)
 	return r
 }
@@ -137,7 +139,10 @@ func TestL42_LeftoversOfStepTx(t *testing.T) {
 		}, pgqueue.Successful, false, "conn closed"},
 		{"unread Rows", func(tx pgx.Tx) (late, error) {
 			rows, err := tx.Query(ctx, manyRows)
-			return func() error { rows.Close(); return rows.Err() }, err
+			return func() error {
+				rows.Close()
+				return rows.Err()
+			}, err
 		}, pgqueue.Failed, false, "conn busy"},
 		{"unread BatchResults", func(tx pgx.Tx) (late, error) {
 			return tx.SendBatch(ctx, &pgx.Batch{QueuedQueries: []*pgx.QueuedQuery{{SQL: manyRows}}}).Close, nil
@@ -157,7 +162,10 @@ func TestL42_LeftoversOfStepTx(t *testing.T) {
 				})))
 			}()
 			<-copying
-			return func() error { close(resume); return <-done }, nil
+			return func() error {
+				close(resume)
+				return <-done
+			}, nil
 		}, pgqueue.Failed, false, "closed"},
 		{"cursor WITH HOLD", func(tx pgx.Tx) (late, error) {
 			return fail(tx), ErrorOf(tx.Exec(ctx, "declare kept cursor with hold for "+manyRows))

@@ -37,9 +37,15 @@ func TestL39_QueueConcurrency(t *testing.T) {
 			finish := make(chan struct{})
 			defer close(finish)
 			if c.perSlot == 1 {
-				pgqueue.Handle(worker, video, func(context.Context, *pgqueue.Task[int]) error { <-finish; return nil })
+				pgqueue.Handle(worker, video, func(context.Context, *pgqueue.Task[int]) error {
+					<-finish
+					return nil
+				})
 			} else {
-				pgqueue.HandleBatch(worker, video, pgqueue.BatchConfig{Size: c.perSlot}, func(context.Context, *pgqueue.Batch[int]) error { <-finish; return nil })
+				pgqueue.HandleBatch(worker, video, pgqueue.BatchConfig{Size: c.perSlot}, func(context.Context, *pgqueue.Batch[int]) error {
+					<-finish
+					return nil
+				})
 			}
 			pgqueue.Handle(worker, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
 			wantStarted := func(slots int) {

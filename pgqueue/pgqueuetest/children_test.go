@@ -214,7 +214,9 @@ func TestDrainTimesOutChildrenLast(t *testing.T) {
 		t.Fatal(err)
 	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
-	pgqueue.Handle(worker, quote, func(_ context.Context, task *pgqueue.Task[int]) error { return task.SetResult(task.Args) })
+	pgqueue.Handle(worker, quote, func(_ context.Context, task *pgqueue.Task[int]) error {
+		return task.SetResult(task.Args)
+	})
 	pgqueue.Handle(worker, approval, func(ctx context.Context, task *pgqueue.Task[int]) error {
 		children, err := pgqueue.SpawnChildren[int](ctx, task, "quotes",
 			quote.Request(1, pgqueue.WithDelay(time.Hour)), quote.Request(2, pgqueue.WithQueue("unserved")))

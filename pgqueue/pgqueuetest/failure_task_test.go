@@ -29,7 +29,10 @@ func TestFailureTask(t *testing.T) {
 	} {
 		var key, got string
 		task := pgqueuetest.NewTask(t, fulfillOrder, func(ctx context.Context, task *pgqueue.Task[int]) error {
-			if _, err := pgqueue.Step(ctx, task, "charge", func(_ context.Context, k string) (string, error) { key = k; return "ch_1", nil }); err != nil {
+			if _, err := pgqueue.Step(ctx, task, "charge", func(_ context.Context, k string) (string, error) {
+				key = k
+				return "ch_1", nil
+			}); err != nil {
 				return err
 			}
 			_, err := pgqueue.Step(ctx, task, "ship", func(context.Context, string) (bool, error) { return true, c.shipping })

@@ -155,7 +155,9 @@ func TestGeneratedHandlersWithWorker(t *testing.T) {
 		}
 	}
 	worker := pgqueue.NewWorker(client, pgqueue.WorkerConfig{})
-	pgqueue.Handle(worker, generated, func(ctx context.Context, task *pgqueue.Task[int]) error { return worlds[task.Args].handle(ctx, task) })
+	pgqueue.Handle(worker, generated, func(ctx context.Context, task *pgqueue.Task[int]) error {
+		return worlds[task.Args].handle(ctx, task)
+	})
 	pgqueue.Handle(worker, generatedChild, runChild)
 	last := map[pgqueue.TaskID]pgqueuetest.Outcome{}
 	for _, o := range pgqueuetest.DrainWith(t, worker, pgqueuetest.DrainOptions{TimeOutSignals: true, AllowPanics: true}) {

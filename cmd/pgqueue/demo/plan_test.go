@@ -73,14 +73,26 @@ func TestLedger(t *testing.T) {
 		record func(l *ledger)
 		want   string // a substring of the one problem that audit must report; empty if it must report none
 	}{
-		{"fine", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("a"), reused(one), nil) }, ""},
+		{"fine", func(l *ledger) {
+			l.record(key("a"), created(one), nil)
+			l.record(key("a"), reused(one), nil)
+		}, ""},
 		{"an error", func(l *ledger) {
 			l.record(key("a"), created(one), nil)
 			l.record(key("a"), pgqueue.Receipt{}, errors.New("no"))
 		}, ""},
-		{"an id nobody created", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("b"), reused(two), nil) }, "1 tasks were returned"},
-		{"two tasks of a window key", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("a"), created(two), nil) }, "window key"},
-		{"created twice", func(l *ledger) { l.record(key("a"), created(one), nil); l.record(key("b"), created(one), nil) }, "created twice"},
+		{"an id nobody created", func(l *ledger) {
+			l.record(key("a"), created(one), nil)
+			l.record(key("b"), reused(two), nil)
+		}, "1 tasks were returned"},
+		{"two tasks of a window key", func(l *ledger) {
+			l.record(key("a"), created(one), nil)
+			l.record(key("a"), created(two), nil)
+		}, "window key"},
+		{"created twice", func(l *ledger) {
+			l.record(key("a"), created(one), nil)
+			l.record(key("b"), created(one), nil)
+		}, "created twice"},
 		{"an outcome too few", func(l *ledger) { l.record(key("a"), created(one), nil) }, "offered 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
