@@ -11,6 +11,7 @@ from unittest.mock import patch
 
 from asgiref.sync import SyncToAsync, sync_to_async
 from django.db import DataError, OperationalError, connections, transaction
+from psycopg import Connection
 from psycopg.sql import SQL
 
 import leftovers
@@ -181,6 +182,34 @@ class Threads(Queue):
         together = threading.Barrier(3)
         with patch("worker.shared_threads.MAX_HELD", 2), self.working(handler):
             self.assertEqual([self.run_task("handler") for _ in range(2)], [[False, False, True]] * 2)
+
+    def test_to_thread_uses_a_pool_that_connects_in_its_own_way(self):
+        class Custom(Connection):
+            @classmethod
+            def connect(cls, *args, **params):
+                return super().connect(*args, **params | {"application_name": "custom"})
+
+        def pool(connection):
+            if found := original.fget(connection):
+                found.kwargs["application_name"] = "custom"
+            return found
+
+        async def coroutine(_):
+            return await asyncio.to_thread(fetch, "show application_name", "pooled")
+
+        def plain(task):
+            return asyncio.run(coroutine(task))
+
+        pooled = connections["pooled"]
+        original = type(pooled).pool
+        changes = {
+            "class": patch.dict(pooled.settings_dict["OPTIONS"]["pool"], connection_class=Custom),
+            "engine": patch.object(type(pooled), "pool", property(pool)),
+        }
+        for name, change in changes.items():
+            pooled.close_pool()
+            with self.subTest(name), change, self.working(coroutine, plain):
+                self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], ["custom"] * 2)
 
     def test_a_task_keeps_its_connection_from_call_to_call(self):
         async def handler(_):

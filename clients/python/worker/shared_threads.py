@@ -29,6 +29,7 @@ from .patches.django_reuse import (
     close_with_thread,
     connect_through,
     connects_as_django,
+    has_custom_pool,
     track_cursors,
     unpooled,
 )
@@ -142,7 +143,7 @@ class SharedThreads:
 
     def _call(self, owner: Owner, sensitive: bool, initialized: bool, function: Callable[[], T]) -> T:
         """With initialized, the connections that the thread already has stay in place."""
-        with preparing_connections(self._prepare), self._holding(owner, sensitive) as held:
+        with preparing_connections(partial(self._prepare, sensitive)), self._holding(owner, sensitive) as held:
             staying = thread_connections() if initialized else {}
             threads_own = replace_connections(staying | held.connections)
             try:
@@ -186,8 +187,8 @@ class SharedThreads:
         for connection in held.connections.values():
             if not connection.allow_thread_sharing:
                 connection.inc_thread_sharing()
-            if connection.connection and is_lost(connection) and not is_in_use(connection):
-                close_connection(connection)  # or the next call would fail too
+            if connection.connection and is_unwanted(connection) and not is_in_use(connection):
+                close_connection(connection)
         with self._lock:
             self._held.remove(held)
             if self.pid and (not owner.ended or (late and held.any(is_in_use))):
@@ -208,12 +209,15 @@ class SharedThreads:
         while held := self._pop(matches):
             self._sessions.release(held.connections.values())
 
-    def _prepare(self, connection: Any) -> Any:
+    def _prepare(self, sensitive: bool, connection: Any) -> Any:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
         The calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
         """
         pooled = bool(getattr(connection, "pool", None))
+        if pooled and not sensitive and has_custom_pool(connection):
+            track_cursors(connection)
+            return connection
         if pooled:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
@@ -232,7 +236,7 @@ class SharedThreads:
             if len(threads) > MAX_HELD:
                 return connection
             self._loop_threads = threads
-        close_with_thread(connection := self._prepare(connection))
+        close_with_thread(connection := self._prepare(False, connection))
         return connection
 
 
@@ -261,8 +265,10 @@ def has_initializer(executor: Executor) -> bool:
     return bool(getattr(executor, "_initializer", None))
 
 
-def is_lost(connection: Any) -> bool:
-    return bool(connection.vendor == "postgresql" and connection.connection.closed)
+def is_unwanted(connection: Any) -> bool:
+    """Other threads may be waiting for a session of the pool, and a lost one would fail the next call too."""
+    lost = connection.vendor == "postgresql" and connection.connection.closed
+    return bool(lost or getattr(connection, "pool", None))
 
 
 def is_in_use(connection: Any) -> bool:

@@ -101,6 +101,14 @@ def connects_as_django(connection: Any) -> bool:
     return all(is_djangos(owner["get_new_connection"]) for owner in owners if "get_new_connection" in owner)
 
 
+def has_custom_pool(connection: Any) -> bool:
+    """Whether a session outside its pool may lack credentials or setup."""
+    options = connection.settings_dict["OPTIONS"].get("pool")
+    if isinstance(options, dict) and "connection_class" in options:
+        return True
+    return not is_djangos(getattr(getattr(type(connection), "pool", None), "fget", None))
+
+
 class LendingPool:
     """Makes Django's pool lend its sessions and reset them while a worker runs, to any thread: tasks can start some."""
 
