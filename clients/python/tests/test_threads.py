@@ -211,6 +211,15 @@ class Threads(Queue):
             with self.subTest(name), change, self.working(coroutine, plain):
                 self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], ["custom"] * 2)
 
+    def test_to_thread_replaces_a_session_that_died_between_calls_as_the_pool_would(self):
+        async def handler(_):
+            pid = await asyncio.to_thread(fetch, alias="pooled")
+            self.value("select pg_terminate_backend(%s, %s)", pid, PATIENCE * 1000)
+            return pid != await asyncio.to_thread(fetch, alias="pooled")
+
+        with self.working(handler):
+            self.assertTrue(self.run_task("handler"))
+
     def test_a_task_keeps_its_connection_from_call_to_call(self):
         async def handler(_):
             pids, iterator = {await asyncio.to_thread(fetch) for _ in range(20)}, rows()

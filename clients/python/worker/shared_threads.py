@@ -16,9 +16,11 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
+from time import monotonic
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary, ref
 
+from .connection import is_idle
 from .database import Database
 from .django_connections import ByAlias, close_connection, connected, replace_connections, thread_connections
 from .kept_sessions import KeptSessions
@@ -30,6 +32,8 @@ from .patches.django_reuse import (
     connect_through,
     connects_as_django,
     has_custom_pool,
+    is_alive,
+    seems_alive,
     track_cursors,
     unpooled,
 )
@@ -69,6 +73,7 @@ class Held:
     sensitive: bool  # for asgiref's thread-sensitive calls
     connections: ByAlias = field(default_factory=dict)
     busy: bool = True
+    used_at: float = 0.0
 
     def any(self, test: Callable[[Any], bool]) -> bool:
         return any(map(test, self.connections.values()))
@@ -144,6 +149,8 @@ class SharedThreads:
     def _call(self, owner: Owner, sensitive: bool, initialized: bool, function: Callable[[], T]) -> T:
         """With initialized, the connections that the thread already has stay in place."""
         with preparing_connections(partial(self._prepare, sensitive)), self._holding(owner, sensitive) as held:
+            if not sensitive:
+                self._close_dead(held)
             staying = thread_connections() if initialized else {}
             threads_own = replace_connections(staying | held.connections)
             try:
@@ -151,6 +158,14 @@ class SharedThreads:
             finally:
                 used = replace_connections(threads_own)
                 held.connections = {alias: used[alias] for alias in used if used[alias] is not staying.get(alias)}
+
+    def _close_dead(self, held: Held) -> None:
+        """Checks the sessions that stand in for the pool's, as the pool does before it lends one."""
+        for connection in connected(held.connections.values()):
+            if hasattr(connection, "pgqueue_avoids_pool") and not is_in_use(connection):
+                session = connection.connection
+                if is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
+                    close_connection(connection)
 
     def _blocks_others(self, owner_ref: ref[Owner]) -> bool:
         owner = owner_ref()
@@ -192,7 +207,7 @@ class SharedThreads:
         with self._lock:
             self._held.remove(held)
             if self.pid and (not owner.ended or (late and held.any(is_in_use))):
-                held.busy = False
+                held.busy, held.used_at = False, monotonic()
                 self._held.append(held)
                 return
         self._sessions.release(held.connections.values())
@@ -220,6 +235,7 @@ class SharedThreads:
             return connection
         if pooled:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
+            connection.pgqueue_avoids_pool = True
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
         if connection.vendor == "postgresql" and connects_as_django(connection):
             connect_through(connection, self._sessions.take)
