@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from contextvars import Context
@@ -20,6 +21,7 @@ from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
 from worker.patches.django_reuse import blocks_others
 from worker.shared_threads import EXECUTOR_SIZE
+from worker.statements import Statements
 
 WAITING = "select count(*) from pg_locks where locktype = 'advisory' and objid = %s and not granted"
 
@@ -473,6 +475,14 @@ class Threads(Queue):
         with self.working(handler):
             outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
         self.assertEqual(outcomes, ["ended"] * 2 + ["failed"] * len(writes))
+
+    def test_a_bulk_write_is_recognized_without_copying_its_text(self):
+        statements, sql = Statements(), "INSERT INTO entry VALUES " + ", ".join(["('tag')"] * 100_000)
+        tracemalloc.start()
+        self.addCleanup(tracemalloc.stop)
+        statements(lambda *_: None, sql, None, False, {})
+        self.assertLess(tracemalloc.get_traced_memory()[1], len(sql))
+        self.assertTrue(statements.wrote)
 
     def test_the_applications_executor_keeps_its_connections(self):
         def handler(_):

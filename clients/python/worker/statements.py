@@ -8,6 +8,7 @@ from typing import Any
 log = logging.getLogger("pgqueue")
 # The ORM's queries, and commands that store nothing.
 READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
+PLAIN_WRITE = re.compile(r"\s*(?i:insert|update|delete)\s")  # spares a bulk write the searches below
 # These are for other SQL, in lower case.
 STRING_OR_COMMENT = re.compile(r"'[^']*'|--[^\n]*|/\*.*?\*/", re.DOTALL)
 QUERY = re.compile(r"[\s(]*($|(select|with|values|table|explain|declare|fetch|close|set|show|lock)\b)")
@@ -39,6 +40,8 @@ class Statements:
 
     def _note_query(self, sql: str) -> bool:
         """Returns false if sql is more than a query."""
+        if PLAIN_WRITE.match(sql):
+            return False
         code = STRING_OR_COMMENT.sub(" ", sql).lower()
         if not all(QUERY.match(statement) and not WRITE.search(statement) for statement in code.split(";")):
             return False
