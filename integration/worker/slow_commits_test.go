@@ -138,6 +138,24 @@ func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
 	release()
 }
 
+// Reading the lock table holds up other sessions for longer on a large server, so only some of the polls that would do it do.
+func TestL45_LargeServerTestsTheLockLessOften(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const polls = 100
+	_, admin := StartOwnServer(t, map[string]string{"max_connections": "5000", "track_functions": "pl"})
+	Exec(t, admin, "select pgqueue.poll(pgqueue.open_lease('w', '1 hour'), 10, '1 minute')")
+	Exec(t, admin, "begin; select setseed(0)")
+	for range polls { // eight late tasks make every poll a candidate
+		Exec(t, admin, `select from pgqueue.enqueue_arrays(array_fill('job'::text, '{8}'), run_afters => array_fill(timestamptz 'epoch', '{8}'));
+			select pgqueue.poll(id, 10, '1 minute') from pgqueue.lease`)
+	}
+	tests := Value[int](t, admin, "select pg_stat_get_xact_function_calls('pgqueue._notifying_commits'::regproc)")
+	if tests < polls/5 || tests > polls*2/3 {
+		t.Errorf("%d of %d polls tested the lock, want about 40%%", tests, polls)
+	}
+}
+
 // notificationsUntil counts the listener's notifications before the first one on the channel.
 func notificationsUntil(t *testing.T, listener *pgx.Conn, channel string) int {
 	t.Helper()
