@@ -15,7 +15,7 @@ select format(
 		when 'list' then '`select t.id, t.last_error, f.next_id from %2$s f, pgqueue.list_tasks(f.task_ids, %1$L) t'
 		when 'retry' then '`select pgqueue.retry(i, %1$L), f.next_id from %2$s f, pgqueue.list_retryable(f.task_ids, %1$L) i order by 1'
 		when 'discard' then '`select pgqueue.discard_many(f.task_ids, namespace => %1$L), f.next_id from %2$s f'
-	end || ' /* until next_id is null, repeat with before => next_id */`',
+	end || ' /* until next_id is null, repeat with before => next_id. If there is no row, select next_id from the search alone */`',
 	p_namespace,
 	format('pgqueue.find_tasks(%L, %L, max_tasks => 10000, time_limit => ''1 minute'', namespace => %L)',
 		p_statuses, p_task_name, p_namespace))

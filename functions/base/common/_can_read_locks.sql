@@ -6,5 +6,5 @@ language sql
 stable
 parallel safe
 as $$
-select has_table_privilege('pg_locks', 'select') and has_function_privilege('pg_lock_status()', 'execute')
+select has_any_column_privilege('pg_locks', 'select') and has_function_privilege('pg_lock_status()', 'execute')
 $$;

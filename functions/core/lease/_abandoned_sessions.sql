@@ -30,7 +30,7 @@ begin
 	end if;
 	if v_ids is null then
 		return null;
-	elsif not (pgqueue._can_read_locks() and has_table_privilege('pg_stat_activity', 'select')) then
+	elsif not (pgqueue._can_read_locks() and has_any_column_privilege('pg_stat_activity', 'select')) then
 		return array[]::integer[]; -- the tasks that no session has locked must still be reclaimed
 	end if;
 	perform pg_stat_clear_snapshot();

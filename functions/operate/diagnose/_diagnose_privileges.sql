@@ -74,7 +74,7 @@ select 'privileges', 'WARNING', null,
 		'to end the transactions of frozen workers, and to check for unfinished upgrades and invalid indexes.', current_user),
 	'As a superuser: ' || string_agg(format('`grant %s to %I`', n.privilege, current_user), ', ' order by n.privilege)
 from (values
-	('select on pg_locks', has_table_privilege('pg_locks', 'select')),
+	('select on pg_locks', has_any_column_privilege('pg_locks', 'select')),
 	('execute on function pg_lock_status()', has_function_privilege('pg_lock_status()', 'execute'))
 ) n (privilege, held)
 where not n.held
