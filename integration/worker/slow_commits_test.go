@@ -143,14 +143,17 @@ func TestL45_LargeServerTestsTheLockLessOften(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const polls = 100
-	_, admin := StartOwnServer(t, map[string]string{"max_connections": "5000", "track_functions": "pl"})
+	_, admin := StartOwnServer(t, map[string]string{"max_connections": "5000"})
+	Exec(t, admin, `create table public.lock_test ();
+		create or replace function pgqueue._notifying_commits() returns integer language sql
+		as 'insert into public.lock_test default values returning 0'`)
 	Exec(t, admin, "select pgqueue.poll(pgqueue.open_lease('w', '1 hour'), 10, '1 minute')")
-	Exec(t, admin, "begin; select setseed(0)")
+	Exec(t, admin, "select setseed(0)")
 	for range polls { // eight late tasks make every poll a candidate
 		Exec(t, admin, `select from pgqueue.enqueue_arrays(array_fill('job'::text, '{8}'), run_afters => array_fill(timestamptz 'epoch', '{8}'));
 			select pgqueue.poll(id, 10, '1 minute') from pgqueue.lease`)
 	}
-	tests := Value[int](t, admin, "select pg_stat_get_xact_function_calls('pgqueue._notifying_commits'::regproc)")
+	tests := Value[int](t, admin, "select count(*) from public.lock_test")
 	if tests < polls/5 || tests > polls*2/3 {
 		t.Errorf("%d of %d polls tested the lock, want about 40%%", tests, polls)
 	}
