@@ -3,7 +3,7 @@
 declare
 	v_now timestamptz := pgqueue._now();
 	v_namespace text := p_position ->> 0;
-	v_after uuid := p_position ->> 1;
+	v_after uuid := (p_position ->> 1)::uuid;
 	v_ids uuid[];
 begin
 	if v_after is null then
