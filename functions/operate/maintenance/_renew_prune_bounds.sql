@@ -2,8 +2,8 @@
 {{- $margin := "interval '1 minute'" -}}
 -- Returns the result of _prune_bounds, after saving new bounds if they have expired or p_outdated is true.
 --
--- The index entries of pruned rows stay in front of the others until the next vacuum, which can be a day away. Only this function passes
--- them all. A row that arrives below its bound is pruned after the next renewal.
+-- The index entries of pruned rows stay in front of the others until the next vacuum, which can be a day away. In prune_step, only this
+-- function passes them all. A row that arrives below its bound is pruned after the next renewal.
 create or replace function pgqueue._renew_prune_bounds(p_namespace text, p_now timestamptz, p_outdated boolean)
 returns jsonb
 language plpgsql
