@@ -91,7 +91,7 @@ class Migrator:
             self.commit(begin, *map(block, migrations))
         except MigrationError as error:
             if file := function_file(error.sql):
-                raise MigrationError(f"{error}\nin functions/{file}", error.code) from error
+                error.args = (f"{error}\nin functions/{file}",)
             raise
 
     def _upgrade(self, start: int) -> None:
