@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from itertools import product
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 from asgiref.sync import SyncToAsync, sync_to_async
 from django.db import DataError, OperationalError, connections, transaction
@@ -19,6 +19,7 @@ import leftovers
 import worker as pgqueue
 from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
+from worker.patches import pool_overflow
 from worker.patches.django_reuse import blocks_others
 from worker.shared_threads import EXECUTOR_SIZE
 from worker.statements import Statements
@@ -107,9 +108,9 @@ class Threads(Queue):
         with self.working(orm):
             pids = {pid for _ in range(3) for pid in self.run_task("orm")}
         self.assertEqual(len(pids), 1)
-        with self.working(fan_out):
+        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(fan_out):
             pids |= {pid for _ in range(5) for pid in self.run_task("fan_out")}
-        self.assertLessEqual(len(pids), 1 + 2 * EXECUTOR_SIZE)  # each thread uses two databases
+        self.assertLessEqual(len(pids), 2 + EXECUTOR_SIZE)
         connections["pooled"].close_pool()
         self.eventually(lambda: not self.alive(pids))
 
@@ -169,23 +170,59 @@ class Threads(Queue):
         with self.working(handler, lifespan=lifespan):
             self.assertEqual([self.run_task("handler") for _ in range(2)], [[True, False]] * 2)
 
-    def test_the_threads_of_a_tasks_loop_use_the_pool_only_beyond_the_limit(self):
-        def is_pooled():
-            pooled = bool(connections["pooled"].pool)
-            together.wait(PATIENCE)
-            return pooled
+    def test_to_thread_uses_the_pool_while_it_has_a_free_connection(self):
+        def look():
+            return fetch(alias="pooled"), connections["pooled"].pool.max_size
 
-        async def fan_out():
-            return sorted(await asyncio.gather(*(asyncio.to_thread(is_pooled) for _ in range(3))))
+        def direct(_):
+            return look()
 
-        def handler(_):
-            return asyncio.run(fan_out())
+        async def coroutine(_):
+            return await asyncio.to_thread(look)
 
-        together = threading.Barrier(3)
-        with patch("worker.shared_threads.MAX_HELD", 2), self.working(handler):
-            self.assertEqual([self.run_task("handler") for _ in range(2)], [[False, False, True]] * 2)
+        def plain(task):
+            return asyncio.run(coroutine(task))
 
-    def test_to_thread_uses_a_pool_that_connects_in_its_own_way(self):
+        with self.working(direct, coroutine, plain):
+            expected = self.run_task("direct")
+            self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], [expected] * 2)
+
+    def test_calls_beyond_the_pool_share_a_limited_number_of_sessions_until_the_worker_stops(self):
+        def use():
+            left = fetch("select coalesce(current_setting('app.left', true), '')", "pooled")
+            fetch("select set_config('app.left', 'behind', false)", "pooled")
+            return left or fetch(alias="pooled")
+
+        async def handler(_):
+            await sync_to_async(fetch)(alias="pooled")  # the pool's only connection
+            return list(set(await asyncio.gather(*(asyncio.to_thread(use) for _ in range(3)))))
+
+        with patch.multiple(pool_overflow, WAIT=0.01, LIMIT=1), self.working(handler):
+            [first] = self.run_task("handler")
+            self.assertEqual(self.run_task("handler"), [first])
+            self.value("select pg_terminate_backend(%s, %s)", first, PATIENCE * 1000)
+            [second] = self.run_task("handler")
+        self.eventually(lambda: not self.alive([second]))
+
+    def test_to_thread_keeps_waiting_for_the_pool_if_the_server_allows_no_more_connections(self):
+        def refuse(*_, **__):
+            refused.set()
+            raise Connection.OperationalError("too many connections for role")
+
+        async def handler(_):
+            pid = await sync_to_async(fetch)(alias="pooled")
+            with patch.object(connections["pooled"].pool, "connection_class", Mock(connect=refuse)):
+                call = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
+                await asyncio.to_thread(refused.wait, PATIENCE)
+                await sync_to_async(connections.close_all)()
+                return await call == pid
+
+        refused = threading.Event()
+        with self.working(handler), self.assertLogs("pgqueue", "WARNING") as logs:
+            self.assertTrue(self.run_task("handler"))
+        self.assertIn("too many connections for role", "".join(logs.output))
+
+    def test_a_session_beyond_the_pool_connects_as_the_pool_does(self):
         class Custom(Connection):
             @classmethod
             def connect(cls, *args, **params):
@@ -197,9 +234,11 @@ class Threads(Queue):
             return found
 
         async def coroutine(_):
+            await sync_to_async(fetch)(alias="pooled")
             return await asyncio.to_thread(fetch, "show application_name", "pooled")
 
         def plain(task):
+            fetch(alias="pooled")
             return asyncio.run(coroutine(task))
 
         pooled = connections["pooled"]
@@ -216,11 +255,17 @@ class Threads(Queue):
     def test_to_thread_replaces_a_session_that_died_between_calls_as_the_pool_would(self):
         async def handler(_):
             pid = await asyncio.to_thread(fetch, alias="pooled")
-            self.value("select pg_terminate_backend(%s, %s)", pid, PATIENCE * 1000)
+            await asyncio.to_thread(fetch, f"select pg_terminate_backend({pid}, {PATIENCE * 1000})")
             return pid != await asyncio.to_thread(fetch, alias="pooled")
 
-        with self.working(handler):
-            self.assertTrue(self.run_task("handler"))
+        @asynccontextmanager
+        async def lifespan():
+            replaced.append(await handler(None))
+            yield
+
+        replaced = []
+        with self.working(handler, lifespan=lifespan):
+            self.assertEqual([self.run_task("handler"), *replaced], [True, True])
 
     def test_a_task_keeps_its_connection_from_call_to_call(self):
         async def handler(_):

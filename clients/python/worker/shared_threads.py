@@ -24,15 +24,15 @@ from .connection import is_idle
 from .database import Database
 from .django_connections import ByAlias, close_connection, connected, replace_connections, thread_connections
 from .kept_sessions import KeptSessions
-from .patches.django_guards import loop_preparer, preparing_connections
+from .patches import pool_overflow
+from .patches.django_guards import preparing_connections, worker_db
 from .patches.django_reuse import (
     before_close,
     blocks_others,
-    close_with_thread,
     connect_through,
     connects_as_django,
-    has_custom_pool,
     is_alive,
+    lend_from_pool,
     seems_alive,
     track_cursors,
     unpooled,
@@ -96,7 +96,6 @@ class SharedThreads:
         self._db, self.in_workers_loop = db, in_workers_loop
         self._lock = threading.RLock()  # the garbage collector can connect while it is held
         self.application = Owner(self, [])  # of what runs in that loop outside any task, such as the lifespan
-        self._loop_threads: set[threading.Thread] = set()
         self._held: list[Held] = []  # the most recently used is last
         self.loops: WeakKeyDictionary[asyncio.AbstractEventLoop, Owner] = WeakKeyDictionary()
         self.tasks: set[object] = set()  # a token for each that is running
@@ -118,11 +117,9 @@ class SharedThreads:
     def task_scope(self) -> Iterator[None]:
         self.tasks.add(task := object())
         token = _current.set(owner := Owner(self, [task]))
-        preparer = loop_preparer.set(self._prepare_for_loop)
         try:
             yield
         finally:
-            loop_preparer.reset(preparer)
             _current.reset(token)
             self.tasks.remove(task)
             owner.sensitive_calls = None  # or whatever keeps the task's context would keep a thread
@@ -148,8 +145,8 @@ class SharedThreads:
 
     def _call(self, owner: Owner, sensitive: bool, initialized: bool, function: Callable[[], T]) -> T:
         """With initialized, the connections that the thread already has stay in place."""
-        with preparing_connections(partial(self._prepare, sensitive)), self._holding(owner, sensitive) as held:
-            if not sensitive:
+        with preparing_connections(partial(self._prepare, owner, sensitive)), self._holding(owner, sensitive) as held:
+            if owner is self.application:
                 self._close_dead(held)
             staying = thread_connections() if initialized else {}
             threads_own = replace_connections(staying | held.connections)
@@ -160,9 +157,9 @@ class SharedThreads:
                 held.connections = {alias: used[alias] for alias in used if used[alias] is not staying.get(alias)}
 
     def _close_dead(self, held: Held) -> None:
-        """Checks the sessions that stand in for the pool's, as the pool does before it lends one."""
+        """Checks the pooled sessions that stay from call to call, as the pool does before it lends one."""
         for connection in connected(held.connections.values()):
-            if hasattr(connection, "pgqueue_avoids_pool") and not is_in_use(connection):
+            if getattr(connection, "pool", None) and not is_in_use(connection):
                 session = connection.connection
                 if is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
                     close_connection(connection)
@@ -202,7 +199,7 @@ class SharedThreads:
         for connection in held.connections.values():
             if not connection.allow_thread_sharing:
                 connection.inc_thread_sharing()
-            if connection.connection and is_unwanted(connection) and not is_in_use(connection):
+            if connection.connection and is_unwanted(connection, owner) and not is_in_use(connection):
                 close_connection(connection)
         with self._lock:
             self._held.remove(held)
@@ -224,35 +221,23 @@ class SharedThreads:
         while held := self._pop(matches):
             self._sessions.release(held.connections.values())
 
-    def _prepare(self, sensitive: bool, connection: Any) -> Any:
+    def _prepare(self, owner: Owner, sensitive: bool, connection: Any) -> Any:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
-        The calls avoid Django's pool: the tasks that hold its connections could all be waiting for them.
+        The tasks that hold the connections of Django's pool could all be waiting for these calls. So thread-sensitive
+        ones avoid it, and the others can overflow it. The application's do so at once, because it keeps its sessions.
         """
         pooled = bool(getattr(connection, "pool", None))
-        if pooled and not sensitive and has_custom_pool(connection):
-            track_cursors(connection)
-            return connection
-        if pooled:
+        if pooled and sensitive:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
-            connection.pgqueue_avoids_pool = True
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
-        if connection.vendor == "postgresql" and connects_as_django(connection):
+        if pooled and not sensitive:
+            lend_from_pool(connection, worker_db)  # the lifespan runs before any task has done so
+            connection.pgqueue_pool_wait = 0 if owner is self.application else pool_overflow.WAIT
+        elif connection.vendor == "postgresql" and connects_as_django(connection):
             connect_through(connection, self._sessions.take)
             if pooled:
                 before_close(connection, self._sessions.keep)
-        return connection
-
-    def _prepare_for_loop(self, connection: Any) -> Any:
-        """The threads of a task's own event loop avoid the pool too. Beyond MAX_HELD, it has to limit their number."""
-        if self.pid != os.getpid() or not getattr(connection, "pool", None):
-            return connection
-        with self._lock:
-            threads = {thread for thread in self._loop_threads if thread.is_alive()} | {threading.current_thread()}
-            if len(threads) > MAX_HELD:
-                return connection
-            self._loop_threads = threads
-        close_with_thread(connection := self._prepare(False, connection))
         return connection
 
 
@@ -281,10 +266,10 @@ def has_initializer(executor: Executor) -> bool:
     return bool(getattr(executor, "_initializer", None))
 
 
-def is_unwanted(connection: Any) -> bool:
+def is_unwanted(connection: Any, owner: Owner) -> bool:
     """Other threads may be waiting for a session of the pool, and a lost one would fail the next call too."""
     lost = connection.vendor == "postgresql" and connection.connection.closed
-    return bool(lost or getattr(connection, "pool", None))
+    return bool(lost or (getattr(connection, "pool", None) and owner is not owner.threads.application))
 
 
 def is_in_use(connection: Any) -> bool:

@@ -12,7 +12,6 @@ import weakref
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
-from contextvars import ContextVar
 from functools import partial
 from importlib import import_module
 from typing import Any
@@ -22,13 +21,12 @@ from ..database import Database
 from ..drivers import ABORTED
 from ..statements import watch_statements
 from .django_reuse import unpooled
+from .pool_overflow import close_overflows
 
 _workers: list[Database] = []
 _lock = threading.Lock()
 _spares: dict[str, Any] = {}  # by alias, the connections for code that the garbage collector runs
 _preparers: dict[int, Callable[[Any], Any]] = {}  # by thread
-# For the threads of an event loop that a task runs itself. No hook reaches that loop's default executor.
-loop_preparer: ContextVar[Callable[[Any], Any] | None] = ContextVar("pgqueue.loop_preparer", default=None)
 
 # The collector calls these with "start" or "stop", and a new dict. They are C functions, because a Python function
 # would run pending signal handlers, and lose their exceptions.
@@ -52,6 +50,7 @@ def guarding(db: Database) -> Iterator[None]:
         yield
     finally:
         _workers.remove(db)
+        close_overflows()
         close_spares()
 
 
@@ -80,13 +79,6 @@ def preparing_connections(prepare: Callable[[Any], Any]) -> Iterator[None]:
         del _preparers[threading.get_ident()]
 
 
-def thread_preparer() -> Callable[[Any], Any] | None:
-    if _preparers and (prepare := _preparers.get(threading.get_ident())):
-        return prepare
-    prepare = loop_preparer.get()
-    return prepare if prepare and threading.current_thread().name.startswith("asyncio_") else None
-
-
 def close_spares() -> None:
     for alias in list(_spares):
         if not is_collecting() and (spare := _spares.pop(alias, None)):
@@ -100,7 +92,7 @@ def guard_lookup(handler: Any) -> None:
     look_up = handler.__getitem__
 
     def __getitem__(self: Any, alias: str) -> Any:
-        if (prepare := thread_preparer()) and not hasattr(self._connections, alias):
+        if _preparers and (prepare := _preparers.get(threading.get_ident())) and not hasattr(self._connections, alias):
             self[alias] = prepare(look_up(self, alias))
         connection = look_up(self, alias)
         if not _workers or connection.vendor != "postgresql":

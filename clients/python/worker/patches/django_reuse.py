@@ -15,6 +15,7 @@ from weakref import WeakSet
 from ..connection import RESET, is_idle
 from ..database import Database
 from ..drivers import ABORTED, IDLE, IN_TRANSACTION, driver_of
+from . import pool_overflow
 from .loans import has_ended, lend, unwrap
 from .loans.twin import discard
 
@@ -101,20 +102,13 @@ def connects_as_django(connection: Any) -> bool:
     return all(is_djangos(owner["get_new_connection"]) for owner in owners if "get_new_connection" in owner)
 
 
-def has_custom_pool(connection: Any) -> bool:
-    """Whether a session outside its pool may lack credentials or setup."""
-    options = connection.settings_dict["OPTIONS"].get("pool")
-    if isinstance(options, dict) and "connection_class" in options:
-        return True
-    return not is_djangos(getattr(getattr(type(connection), "pool", None), "fget", None))
-
-
 class LendingPool:
     """Makes Django's pool lend its sessions and reset them while a worker runs, to any thread: tasks can start some."""
 
     def __init__(self, connection: Any, worker_db: Callable[[], Database | None]) -> None:
         pool, self._pid, self._worker_db = connection.pool, os.getpid(), worker_db
-        self._get, self._put, self._settings = pool.getconn, pool.putconn, session_settings(connection)
+        self._get, self._settings = pool.getconn, session_settings(connection)
+        self._overflow = pool_overflow.Overflow(pool)
         configure = getattr(pool, "_configure", None) or connection._configure_connection
         parts = [getattr(connection, name) for name in dir(connection) if name.startswith("_configure_")]
         self._configure = None if all(map(is_djangos, [configure, *parts])) else configure
@@ -124,15 +118,18 @@ class LendingPool:
             pool._check = partial(check_without_backoff, pool)
 
     def getconn(self, *args: object, **kwargs: object) -> Any:
-        session = self._get(*args, **kwargs)
+        get = partial(self._get, *args, **kwargs)
         if (db := self._worker_db()) is None:
-            return session
-        for _ in range(self._pool.max_size):
+            return get()
+        if os.getpid() == self._pid and (wait := getattr(_thread, "pool_wait", None)) is not None:
+            get = partial(self._overflow.get, wait)
+        session = get()
+        for _ in range(self._pool.max_size + self._overflow.idle_count()):
             if os.getpid() != self._pid or self._is_trusted(session) or is_alive(db, session):
                 break
             discard(unwrap(session)[-1])
-            self._put(session)  # the pool replaces it
-            session = self._get(*args, **kwargs)
+            self._overflow.put(session, keep=False)  # the pool replaces its own
+            session = get()
         loan = lend(session)
         loan.session.pgqueue_loan = db, loan, session
         return loan.session
@@ -145,7 +142,7 @@ class LendingPool:
             if is_own and not (has_ended(loan) and self._reset(db, session)):
                 discard(unwrap(session)[-1])
             session.pgqueue_reset_at = monotonic()
-        self._put(session)
+        self._overflow.put(session, keep=bool(lent and self._worker_db()))
 
     def _is_trusted(self, session: Any) -> bool:
         reset_at = getattr(session, "pgqueue_reset_at", -math.inf)
@@ -165,12 +162,16 @@ class LendingPool:
 
 
 def lend_from_pools(connections: Any, worker_db: Callable[[], Database | None]) -> None:
-    """It extends the backend's class, because a task can replace a pool."""
     for alias in connections:
-        if connections.settings[alias].get("OPTIONS", {}).get("pool") and connections[alias].vendor == "postgresql":
-            with _lock:
-                if not hasattr(kind := type(connections[alias]), "pgqueue_lends"):
-                    kind.get_new_connection, kind.pgqueue_lends = lending(kind.get_new_connection, worker_db), True
+        if connections.settings[alias].get("OPTIONS", {}).get("pool"):
+            lend_from_pool(connections[alias], worker_db)
+
+
+def lend_from_pool(connection: Any, worker_db: Callable[[], Database | None]) -> None:
+    """It extends the backend's class, because a task can replace a pool."""
+    with _lock:
+        if connection.vendor == "postgresql" and not hasattr(kind := type(connection), "pgqueue_lends"):
+            kind.get_new_connection, kind.pgqueue_lends = lending(kind.get_new_connection, worker_db), True
 
 
 def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database | None]) -> Callable[[Any, Any], Any]:
@@ -180,7 +181,13 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
                 LendingPool(self, worker_db)
         if getattr(self, "pool", None) and worker_db():
             close_with_thread(self)
-        return connect(self, conn_params)
+        # A task can run an event loop itself, and no hook reaches that loop's default executor.
+        in_executor = threading.current_thread().name.startswith("asyncio_")
+        _thread.pool_wait = getattr(self, "pgqueue_pool_wait", pool_overflow.WAIT if in_executor else None)
+        try:
+            return connect(self, conn_params)
+        finally:
+            _thread.pool_wait = None
 
     vars(get_new_connection)["pgqueue_extends"] = connect
     return get_new_connection

@@ -47,7 +47,7 @@ PATCHED = {  # by the library whose use makes them matter
     ],
     "django pool": [
         Patched("django.db.backends.postgresql.base", "DatabaseWrapper", ("pool", "_configure_connection"), POOL),
-        Patched("psycopg_pool", "ConnectionPool", ("getconn", "putconn"), POOL, ("_check", "_configure")),
+        Patched("psycopg_pool", "ConnectionPool", ("getconn", "putconn", "_connect"), POOL, ("_check", "_configure")),
         Patched("psycopg", "Connection", (), POOL, ("_pool",)),
     ],
     "psycopg": [

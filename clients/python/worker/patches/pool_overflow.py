@@ -1,0 +1,92 @@
+"""Opens sessions beyond the size of Django's pool, for the threads that tasks await. It does not import Django.
+
+Every session of the pool may belong to a task that awaits such a thread, so that none would ever come back.
+"""
+
+import logging
+import os
+import sys
+import threading
+from time import monotonic
+from typing import Any
+from weakref import WeakSet
+
+log = logging.getLogger("pgqueue")
+WAIT = 1.0  # seconds for the pool, before a session is opened beyond it
+LIMIT = 32  # for each pool: the most threads that an executor of asyncio has by default
+_overflows: WeakSet["Overflow"] = WeakSet()
+
+
+class Overflow:
+    def __init__(self, pool: Any) -> None:
+        self._pool, self._get, self._put, self._pid = pool, pool.getconn, pool.putconn, os.getpid()
+        self._idle: list[Any] = []
+        self._room = threading.Semaphore(LIMIT)
+        _overflows.add(self)
+
+    def get(self, wait: float) -> Any:
+        """Returns an idle session of the overflow, one that the pool lends within wait, or else a new one."""
+        deadline, wait = monotonic() + self._pool.timeout, min(wait, self._pool.timeout / 2)
+        while (left := deadline - monotonic()) > wait:
+            if session := self._pop() or self._borrow(wait) or self._pop():
+                return session
+            try:
+                if session := self._open():
+                    return session
+            except Exception as error:  # the role may have no more connections than the pool
+                log.warning("cannot connect beyond Django's pool, which has no free connection: %s", error)
+                break
+            wait = WAIT
+        return self._get(left)
+
+    def put(self, session: Any, keep: bool) -> None:
+        """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
+        if not hasattr(session, "pgqueue_overflow"):
+            self._put(session)
+        elif keep and not (session.closed or self._pool.closed):
+            self._idle.append(session)
+        else:
+            self._close(session)
+
+    def idle_count(self) -> int:
+        return len(self._idle)
+
+    def close_idle(self) -> None:
+        while session := self._pop():
+            self._close(session)
+
+    def _pop(self) -> Any:
+        try:
+            session = self._idle.pop()
+        except IndexError:
+            return None
+        session._pool = self._pool  # where Django returns it
+        return session
+
+    def _borrow(self, wait: float) -> Any:
+        try:
+            return self._get(wait) if wait else None
+        except sys.modules["psycopg_pool"].PoolTimeout:
+            return None
+
+    def _open(self) -> Any:
+        if not self._room.acquire(blocking=False):
+            return None
+        try:
+            session = self._pool._connect(self._pool.timeout)  # with the pool's class, credentials and setup
+        except BaseException:
+            self._room.release()
+            raise
+        session.pgqueue_overflow = True
+        return session
+
+    def _close(self, session: Any) -> None:
+        if os.getpid() == self._pid:  # after a fork, the session is the parent's
+            session._pool = None
+            session.close()
+            self._room.release()
+
+
+def close_overflows() -> None:
+    for overflow in list(_overflows):
+        overflow.close_idle()
