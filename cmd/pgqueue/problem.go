@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -56,9 +57,15 @@ func (a *app) report(command string, err error) int {
 	return exitUsage
 }
 
+// functionSource matches the line that a migration's error has if a function failed to install.
+var functionSource = regexp.MustCompile(`\nin functions/\S+\.sql`)
+
 // printError prints an error to stderr, as text or JSON.
 func (a *app) printError(err error) {
 	p := explain(err)
+	if source := functionSource.FindString(err.Error()); !strings.Contains(p.Message, source) {
+		p.Message += source
+	}
 	if !a.json {
 		a.printProblem(p)
 		return

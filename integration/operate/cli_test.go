@@ -46,6 +46,7 @@ func TestCommandLine(t *testing.T) {
 		"life":           cliLifecycle,
 		"listen flags":   cliListenFlags,
 		"migrate":        cliMigrate,
+		"migrate fails":  cliMigrateFails,
 		"outage":         cliOutage,
 		"prune":          cliPrune,
 		"queues":         cliQueues,
