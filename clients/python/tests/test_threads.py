@@ -222,6 +222,15 @@ class Threads(Queue):
             self.assertTrue(self.run_task("handler"))
         self.assertIn("too many connections for role", "".join(logs.output))
 
+    def test_the_overflow_obeys_max_lifetime(self):
+        async def handler(_):
+            await sync_to_async(fetch)(alias="pooled")
+            with patch.object(connections["pooled"].pool, "max_lifetime", 0):
+                return len({await asyncio.to_thread(fetch, alias="pooled") for _ in range(2)})
+
+        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
+            self.assertEqual(self.run_task("handler"), 2)
+
     def test_a_session_beyond_the_pool_connects_as_the_pool_does(self):
         class Custom(Connection):
             @classmethod

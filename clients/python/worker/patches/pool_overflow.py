@@ -43,7 +43,7 @@ class Overflow:
         """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
         if not hasattr(session, "pgqueue_overflow"):
             self._put(session)
-        elif keep and not (session.closed or self._pool.closed):
+        elif keep and not (session.closed or self._pool.closed) and monotonic() < session.pgqueue_expires_at:
             self._idle.append(session)
         else:
             self._close(session)
@@ -77,7 +77,7 @@ class Overflow:
         except BaseException:
             self._room.release()
             raise
-        session.pgqueue_overflow = True
+        session.pgqueue_overflow, session.pgqueue_expires_at = True, monotonic() + self._pool.max_lifetime
         return session
 
     def _close(self, session: Any) -> None:
