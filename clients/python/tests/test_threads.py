@@ -231,6 +231,18 @@ class Threads(Queue):
         with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
             self.assertEqual(self.run_task("handler"), 2)
 
+    def test_a_full_overflow_reports_the_pools_whole_timeout(self):
+        async def handler(_):
+            await sync_to_async(fetch)(alias="pooled")
+            with patch.object(connections["pooled"].pool, "timeout", 0.2):
+                try:
+                    await asyncio.to_thread(fetch, alias="pooled")
+                except OperationalError as error:
+                    return str(error)
+
+        with patch.object(pool_overflow.Overflow, "_open", return_value=None), self.working(handler):
+            self.assertIn("after 0.20 sec", self.run_task("handler"))
+
     def test_a_session_beyond_the_pool_connects_as_the_pool_does(self):
         class Custom(Connection):
             @classmethod

@@ -37,7 +37,9 @@ class Overflow:
                 log.warning("cannot connect beyond Django's pool, which has no free connection: %s", error)
                 break
             wait = WAIT
-        return self._get(left)
+        if session := self._borrow(left) or self._pop():
+            return session
+        raise sys.modules["psycopg_pool"].PoolTimeout(f"couldn't get a connection after {self._pool.timeout:.2f} sec")
 
     def put(self, session: Any, keep: bool) -> None:
         """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
