@@ -243,6 +243,18 @@ class Threads(Queue):
         with patch.object(pool_overflow.Overflow, "_open", return_value=None), self.working(handler):
             self.assertIn("after 0.20 sec", self.run_task("handler"))
 
+    def test_a_pool_with_max_waiting_does_not_overflow(self):
+        async def handler(_):
+            pid = await sync_to_async(fetch)(alias="pooled")
+            with patch.object(connections["pooled"].pool, "max_waiting", 1):
+                call = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
+                await asyncio.wait([call], timeout=0.3)
+                await sync_to_async(connections.close_all)()
+                return await call == pid
+
+        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
+            self.assertTrue(self.run_task("handler"))
+
     def test_a_session_beyond_the_pool_connects_as_the_pool_does(self):
         class Custom(Connection):
             @classmethod

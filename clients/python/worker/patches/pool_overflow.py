@@ -26,6 +26,8 @@ class Overflow:
 
     def get(self, wait: float) -> Any:
         """Returns an idle session of the overflow, one that the pool lends within wait, or else a new one."""
+        if wait and self._pool.max_waiting:  # a request that has timed out still counts, so others would be refused
+            return self._get()
         deadline, wait = monotonic() + self._pool.timeout, min(wait, self._pool.timeout / 2)
         while (left := deadline - monotonic()) > wait:
             if session := self._pop() or self._borrow(wait) or self._pop():
