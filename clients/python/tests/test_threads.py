@@ -1,6 +1,7 @@
 """L42: Django's connections in the threads of asyncio and asgiref belong to one task."""
 
 import asyncio
+import math
 import threading
 import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
@@ -197,7 +198,7 @@ class Threads(Queue):
             await sync_to_async(fetch)(alias="pooled")  # the pool's only connection
             return list(set(await asyncio.gather(*(asyncio.to_thread(use) for _ in range(3)))))
 
-        with patch.multiple(pool_overflow, WAIT=0.01, LIMIT=1), self.working(handler):
+        with patch.multiple(pool_overflow, WAIT=0.01, LIMIT=1, MAX_IDLE=math.inf), self.working(handler):
             [first] = self.run_task("handler")
             self.assertEqual(self.run_task("handler"), [first])
             self.value("select pg_terminate_backend(%s, %s)", first, PATIENCE * 1000)
@@ -221,6 +222,39 @@ class Threads(Queue):
         with self.working(handler), self.assertLogs("pgqueue", "WARNING") as logs:
             self.assertTrue(self.run_task("handler"))
         self.assertIn("too many connections for role", "".join(logs.output))
+
+    def test_a_call_waits_for_the_connection_that_another_call_will_give_back(self):
+        def hold():
+            pid = fetch(alias="pooled")
+            held.set()
+            self.eventually(lambda: connections["pooled"].pool.get_stats()["requests_num"] > 2)  # a second wait
+            return pid
+
+        async def handler(_):
+            first = asyncio.create_task(asyncio.to_thread(hold))
+            await asyncio.to_thread(held.wait, PATIENCE)
+            with patch.object(pool_overflow, "WAIT", 0.01):
+                return await asyncio.to_thread(fetch, alias="pooled") == await first
+
+        held = threading.Event()
+        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(handler):
+            self.assertTrue(self.run_task("handler"))
+
+    def test_the_overflow_closes_once_the_pool_suffices_or_is_closed(self):
+        async def once(_):
+            return await asyncio.to_thread(fetch, alias="pooled")
+
+        async def twice(task):
+            return await sync_to_async(fetch)(alias="pooled"), await once(task)
+
+        with patch.multiple(pool_overflow, WAIT=0.01, MAX_IDLE=math.inf), self.working(once, twice):
+            pooled, extra = self.run_task("twice")
+            self.assertEqual(self.run_task("once"), pooled)
+            with patch.object(pool_overflow, "MAX_IDLE", 0.01):
+                self.eventually(lambda: not self.alive([extra]))
+            both = self.run_task("twice")
+            connections["pooled"].close_pool()
+            self.eventually(lambda: not self.alive(both))
 
     def test_the_overflow_obeys_max_lifetime(self):
         async def handler(_):

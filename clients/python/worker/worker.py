@@ -31,6 +31,7 @@ from .loop import Lifespan, Loop, in_thread, start_thread
 from .maintenance import JOBS, Maintenance
 from .patches.django_guards import guarding
 from .patches.names import NameCheck
+from .patches.pool_overflow import shrink_overflows
 from .shared_threads import SharedThreads
 from .store import DatabaseStore
 from .task import Handler, Hook, Task
@@ -196,6 +197,7 @@ class Worker:
                 spawn(self._maintenance.run, job)
             while self._shutdown_at == math.inf and self._supervise():
                 self._report_wait()
+                shrink_overflows()
                 sleep(0.05)
             if running := sum(not task.returned for task in self._running()):
                 left = max(0, self._shutdown_at - monotonic())

@@ -9,29 +9,40 @@ import sys
 import threading
 from time import monotonic
 from typing import Any
-from weakref import WeakSet
+from weakref import ref
 
 log = logging.getLogger("pgqueue")
 WAIT = 1.0  # seconds for the pool, before a session is opened beyond it
 LIMIT = 32  # for each pool: the most threads that an executor of asyncio has by default
-_overflows: WeakSet["Overflow"] = WeakSet()
+MAX_IDLE = 5.0  # seconds
+_overflows: set[ref["Overflow"]] = set()  # unlike a WeakSet, it can be copied while another thread adds to it
 
 
 class Overflow:
     def __init__(self, pool: Any) -> None:
         self._pool, self._get, self._put, self._pid = pool, pool.getconn, pool.putconn, os.getpid()
-        self._idle: list[Any] = []
+        self._idle: dict[Any, float] = {}  # since when; the most recently used is last
+        self._in_calls: set[int] = set()  # the IDs of the pool's sessions that come back before their task ends
         self._room = threading.Semaphore(LIMIT)
-        _overflows.add(self)
+        _overflows.add(ref(self, _overflows.discard))
 
-    def get(self, wait: float) -> Any:
+    def get(self, wait: float, for_one_call: bool) -> Any:
+        session = self._acquire(wait)
+        if for_one_call and not is_overflow(session):
+            self._in_calls.add(id(session))
+        return session
+
+    def _acquire(self, wait: float) -> Any:
         """Returns an idle session of the overflow, one that the pool lends within wait, or else a new one."""
         if wait and self._pool.max_waiting:  # a request that has timed out still counts, so others would be refused
             return self._get()
         deadline, wait = monotonic() + self._pool.timeout, min(wait, self._pool.timeout / 2)
-        while (left := deadline - monotonic()) > wait:
-            if session := self._pop() or self._borrow(wait) or self._pop():
+        while deadline - monotonic() > wait:
+            pool_first = self._idle and self._pool.get_stats()["pool_available"]  # so that the overflow can shrink
+            if session := (not pool_first and self._pop()) or self._borrow(wait) or self._pop():
                 return session
+            if wait and self._in_calls:  # the pool is only busy
+                break
             try:
                 if session := self._open():
                     return session
@@ -39,30 +50,32 @@ class Overflow:
                 log.warning("cannot connect beyond Django's pool, which has no free connection: %s", error)
                 break
             wait = WAIT
-        if session := self._borrow(left) or self._pop():
+        if session := self._borrow(max(0, deadline - monotonic())) or self._pop():
             return session
         raise sys.modules["psycopg_pool"].PoolTimeout(f"couldn't get a connection after {self._pool.timeout:.2f} sec")
 
     def put(self, session: Any, keep: bool) -> None:
         """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
-        if not hasattr(session, "pgqueue_overflow"):
+        if not is_overflow(session):
+            self._in_calls.discard(id(session))
             self._put(session)
         elif keep and not (session.closed or self._pool.closed) and monotonic() < session.pgqueue_expires_at:
-            self._idle.append(session)
+            self._idle[session] = monotonic()
         else:
             self._close(session)
 
     def idle_count(self) -> int:
         return len(self._idle)
 
-    def close_idle(self) -> None:
-        while session := self._pop():
-            self._close(session)
+    def close_idle(self, max_idle: float) -> None:
+        for session, since in self._idle.copy().items():
+            if (self._pool.closed or monotonic() - since >= max_idle) and self._idle.pop(session, None):
+                self._close(session)
 
     def _pop(self) -> Any:
         try:
-            session = self._idle.pop()
-        except IndexError:
+            session, _ = self._idle.popitem()
+        except KeyError:
             return None
         session._pool = self._pool  # where Django returns it
         return session
@@ -81,7 +94,7 @@ class Overflow:
         except BaseException:
             self._room.release()
             raise
-        session.pgqueue_overflow, session.pgqueue_expires_at = True, monotonic() + self._pool.max_lifetime
+        session.pgqueue_expires_at = monotonic() + self._pool.max_lifetime
         return session
 
     def _close(self, session: Any) -> None:
@@ -91,6 +104,15 @@ class Overflow:
             self._room.release()
 
 
-def close_overflows() -> None:
-    for overflow in list(_overflows):
-        overflow.close_idle()
+def is_overflow(session: Any) -> bool:
+    return hasattr(session, "pgqueue_expires_at")
+
+
+def close_overflows(max_idle: float = 0) -> None:
+    for weak in _overflows.copy():
+        if overflow := weak():
+            overflow.close_idle(max_idle)
+
+
+def shrink_overflows() -> None:
+    close_overflows(MAX_IDLE)
