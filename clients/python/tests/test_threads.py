@@ -223,23 +223,6 @@ class Threads(Queue):
             self.assertTrue(self.run_task("handler"))
         self.assertIn("too many connections for role", "".join(logs.output))
 
-    def test_a_call_waits_for_the_connection_that_another_call_will_give_back(self):
-        def hold():
-            pid = fetch(alias="pooled")
-            held.set()
-            self.eventually(lambda: connections["pooled"].pool.get_stats()["requests_num"] > 2)  # a second wait
-            return pid
-
-        async def handler(_):
-            first = asyncio.create_task(asyncio.to_thread(hold))
-            await asyncio.to_thread(held.wait, PATIENCE)
-            with patch.object(pool_overflow, "WAIT", 0.01):
-                return await asyncio.to_thread(fetch, alias="pooled") == await first
-
-        held = threading.Event()
-        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(handler):
-            self.assertTrue(self.run_task("handler"))
-
     def test_the_overflow_closes_once_the_pool_suffices_or_is_closed(self):
         async def once(_):
             return await asyncio.to_thread(fetch, alias="pooled")

@@ -122,7 +122,7 @@ class LendingPool:
         if (db := self._worker_db()) is None:
             return get()
         if os.getpid() == self._pid and (wait := getattr(_thread, "pool_wait", None)) is not None:
-            get = partial(self._overflow.get, wait, _thread.for_one_call)
+            get = partial(self._overflow.get, wait)
         session = get()
         for _ in range(self._pool.max_size + self._overflow.idle_count()):
             if os.getpid() != self._pid or self._is_trusted(session) or is_alive(db, session):
@@ -184,7 +184,6 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
         # A task can run an event loop itself, and no hook reaches that loop's default executor.
         in_executor = threading.current_thread().name.startswith("asyncio_")
         _thread.pool_wait = getattr(self, "pgqueue_pool_wait", pool_overflow.WAIT if in_executor else None)
-        _thread.for_one_call = hasattr(self, "pgqueue_pool_wait")
         try:
             return connect(self, conn_params)
         finally:

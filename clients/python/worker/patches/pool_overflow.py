@@ -22,27 +22,18 @@ class Overflow:
     def __init__(self, pool: Any) -> None:
         self._pool, self._get, self._put, self._pid = pool, pool.getconn, pool.putconn, os.getpid()
         self._idle: dict[Any, float] = {}  # since when; the most recently used is last
-        self._in_calls: set[int] = set()  # the IDs of the pool's sessions that come back before their task ends
         self._room = threading.Semaphore(LIMIT)
         _overflows.add(ref(self, _overflows.discard))
 
-    def get(self, wait: float, for_one_call: bool) -> Any:
-        session = self._acquire(wait)
-        if for_one_call and not is_overflow(session):
-            self._in_calls.add(id(session))
-        return session
-
-    def _acquire(self, wait: float) -> Any:
+    def get(self, wait: float) -> Any:
         """Returns an idle session of the overflow, one that the pool lends within wait, or else a new one."""
         if wait and self._pool.max_waiting:  # a request that has timed out still counts, so others would be refused
             return self._get()
         deadline, wait = monotonic() + self._pool.timeout, min(wait, self._pool.timeout / 2)
-        while deadline - monotonic() > wait:
+        while (left := deadline - monotonic()) > wait:
             pool_first = self._idle and self._pool.get_stats()["pool_available"]  # so that the overflow can shrink
             if session := (not pool_first and self._pop()) or self._borrow(wait) or self._pop():
                 return session
-            if wait and self._in_calls:  # the pool is only busy
-                break
             try:
                 if session := self._open():
                     return session
@@ -50,14 +41,13 @@ class Overflow:
                 log.warning("cannot connect beyond Django's pool, which has no free connection: %s", error)
                 break
             wait = WAIT
-        if session := self._borrow(max(0, deadline - monotonic())) or self._pop():
+        if session := self._borrow(left) or self._pop():
             return session
         raise sys.modules["psycopg_pool"].PoolTimeout(f"couldn't get a connection after {self._pool.timeout:.2f} sec")
 
     def put(self, session: Any, keep: bool) -> None:
         """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
-        if not is_overflow(session):
-            self._in_calls.discard(id(session))
+        if not hasattr(session, "pgqueue_expires_at"):
             self._put(session)
         elif keep and not (session.closed or self._pool.closed) and monotonic() < session.pgqueue_expires_at:
             self._idle[session] = monotonic()
@@ -102,10 +92,6 @@ class Overflow:
             session._pool = None
             session.close()
             self._room.release()
-
-
-def is_overflow(session: Any) -> bool:
-    return hasattr(session, "pgqueue_expires_at")
 
 
 def close_overflows(max_idle: float = 0) -> None:
