@@ -184,6 +184,23 @@ func TestS25_EndOfTheFirstBacklog(t *testing.T) {
 	}
 }
 
+// S25, J1: the tenant at the front of a wait list keeps its turns if its later tasks are behind another tenant's backlog.
+func TestS25_FirstTenantIsAlsoLast(t *testing.T) {
+	t.Parallel()
+	q, ids := newBacklog(t, "'k', capacity => 21", 200, onKey+", 'fairness_key', 'f' || (i between 45 and 149)")
+	q.after(0)
+	running := q.ClaimMany(t, q.Pool, q.lease, 20)
+	q.after(time.Second)
+	for round := range 5 {
+		q.complete(running)
+		running = q.ClaimMany(t, q.Pool, q.lease, 20)
+		first := slices.DeleteFunc(slices.Clone(running), func(task gen.ClaimedTask) bool { return slices.Contains(ids[45:150], task.ID) })
+		if len(first) != 10 {
+			t.Errorf("in round %d, the first tenant got %d of 20 starts", round, len(first))
+		}
+	}
+}
+
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
 func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	t.Parallel()
