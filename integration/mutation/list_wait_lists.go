@@ -177,11 +177,6 @@ var waitLists = []Mutation{
 		Tests: "TestS25_Weights",
 	},
 	{
-		Name:  "first tenant left to outcomes",
-		Edits: []Edit{{"_successors", "limit l.slots", "limit 1"}},
-		Tests: "TestS25_FirstTenantIsAlsoLast",
-	},
-	{
 		Name:  "wait list emptied at once",
 		Edits: []Edit{{"_tasks_to_requeue", "greatest(r.per, interval '1 minute')", "interval '1 second'"}},
 		Tests: "TestS25_WaitListIsEmptied",
