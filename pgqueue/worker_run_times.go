@@ -38,9 +38,14 @@ func (a *movingAverage) add(d time.Duration) {
 	a.sum, a.runs = a.sum+d, min(a.runs+1, runsPerAverage)
 }
 
-// ends estimates how many runs end within longRun in that many busy slots.
-func (a *movingAverage) ends(slots int) int64 {
-	return int64(time.Duration(slots*a.runs) * longRun / max(a.sum, 1))
+// ends estimates how many runs end within longRun in that many busy slots. The first runs to end are the shortest, so until there are
+// enough, it also counts unfinished: the time so far of the runs that are not in the average.
+func (a *movingAverage) ends(slots int, unfinished time.Duration) int64 {
+	sum := a.sum
+	if a.runs < runsPerAverage {
+		sum += unfinished
+	}
+	return int64(time.Duration(slots*a.runs) * longRun / max(sum, 1))
 }
 
 // runTimer times the consecutive runs of one goroutine.
@@ -100,16 +105,18 @@ func (t *runTimes) recordLong(timer *runTimer, took time.Duration) {
 // slots that no long one occupies, or there are so many slots that some are always about to become free.
 func (t *runTimes) prefetchLimit(slots int) int {
 	now, open := time.Now(), slots
+	var unfinished time.Duration
 	for timer := range t.timers {
-		took := now.Sub(timer.started)
-		if timer.took.Load() != 0 || took < longRun {
-			continue
-		}
-		if open--; timer.batch {
-			slots--
-		} else {
+		switch took := now.Sub(timer.started); {
+		case timer.took.Load() != 0:
+		case took < longRun:
+			unfinished += took
+		case timer.batch:
+			open, slots = open-1, slots-1
+		default:
+			open--
 			t.recordLong(timer, took)
 		}
 	}
-	return int(min(max(t.capped.ends(open)-int64(open), t.mean.ends(slots)-turnoverMargin, 0), maxPrefetch))
+	return int(min(max(t.capped.ends(open, unfinished)-int64(open), t.mean.ends(slots, unfinished)-turnoverMargin, 0), maxPrefetch))
 }
