@@ -222,6 +222,24 @@ func TestS22_WokenTasksDoNotPileUp(t *testing.T) {
 	}
 }
 
+// S22: below the limit, starts do not wake the tasks of a wait list whose other key is closed.
+func TestS22_StartsLeaveAnotherKeysBacklog(t *testing.T) {
+	t.Parallel()
+	q, _ := newBacklog(t, "'k', capacity => 3", 300,
+		"'resource_keys', case i % 5 when 0 then array['k'] else array['k', 'tenant'] end")
+	Exec(t, q.Pool, "select pgqueue.close_scope('tenant', delay => '1 hour', namespace => $1::text)", q.NS)
+	q.work(1500 * time.Millisecond)
+	before := explainScope(t, q.Env, "tenant").Waiting
+	for range 20 {
+		got := q.ClaimMany(t, q.Pool, q.lease, 1)
+		if len(got) != 1 {
+			t.Fatal("no task has started")
+		}
+		q.complete(got)
+	}
+	q.wantBlocked("tenant", before)
+}
+
 // S22: until an upgrade has built the index of groups, the sweep does not read a wait list once for each tenant.
 func TestS22_SweepBeforeItsIndex(t *testing.T) {
 	slow.Test(t)
