@@ -9,6 +9,7 @@ declare
 	v_ids uuid[] := array(select o.id from unnest(p_origins) o);
 	v_locked uuid[];
 	v_staying uuid[];
+	v_explained pgqueue.copy_explanation[];
 	v_continued uuid[];
 	v_task record;
 begin
@@ -41,11 +42,16 @@ begin
 		end if;
 	end loop;
 	v_ids := array(select case when i not in (select unnest(v_staying)) then i end from unnest(v_ids) i);
-	v_continued := pgqueue._continued_tasks(p_namespace, v_ids);
+	v_explained := array(select e from pgqueue._explain_copies(p_namespace, v_ids, pgqueue._now()) e
+		where e.earlier_copy_id is not null or array_remove(e.state, 'window key') <> '{}');
+	if cardinality(v_explained) = 0 then
+		return v_ids;
+	end if;
+	v_continued := pgqueue._continued_tasks(p_namespace, array(select e.task_id from unnest(v_explained) e));
 	select e.task_id, case when e.task_id = any (v_continued) then 'it has a copy already'
 		else 'the new task would lack its ' || array_to_string(array_remove(e.state, 'window key'), ' and ') end as problem
 	into v_task
-	from pgqueue._explain_copies(p_namespace, v_ids, pgqueue._now()) e
+	from unnest(v_explained) e
 	where e.task_id in (select unnest(v_continued)) or array_remove(e.state, 'window key') <> '{}'
 	limit 1;
 	if found then
