@@ -47,6 +47,13 @@ func (q limitEnv) work(d time.Duration) {
 	}
 }
 
+// withAndWithoutSuccessors runs test with the fields of two backlogs. In the second, each of the first 40 tasks has its own type. A
+// claim that starts one then has no successor to wake, so outcomes must wake the next task.
+func withAndWithoutSuccessors(t *testing.T, test func(t *testing.T, fields string)) {
+	t.Run("one type", func(t *testing.T) { test(t, onKey) })
+	t.Run("many types", func(t *testing.T) { test(t, onKey+", 'task_name', 'work' || least(i, 40)") })
+}
+
 // S25, J1: tenants take turns soon after claims have stopped reaching the limit, whatever the capacity, and wherever their tasks wait.
 func TestS25_TenantsTakeTurnsAgain(t *testing.T) {
 	slow.Test(t)
@@ -170,7 +177,11 @@ func TestS25_SlotsThatBecomeFree(t *testing.T) {
 // S25, J1: a tenant keeps its turns while its last blocked tasks lie just in front of another tenant's woken ones.
 func TestS25_EndOfTheFirstBacklog(t *testing.T) {
 	t.Parallel()
-	q, ids := newBacklog(t, "'k', capacity => 21", 100, onKey+", 'fairness_key', 'f' || (i < 40)")
+	withAndWithoutSuccessors(t, endOfTheFirstBacklog)
+}
+
+func endOfTheFirstBacklog(t *testing.T, fields string) {
+	q, ids := newBacklog(t, "'k', capacity => 21", 100, fields+", 'fairness_key', 'f' || (i < 40)")
 	q.after(0)
 	running := q.ClaimMany(t, q.Pool, q.lease, 20)
 	q.after(time.Second)
@@ -316,9 +327,13 @@ func TestS22_LimitThatIsReachedNowAndThen(t *testing.T) {
 func TestS25_LargeClaimKeepsPriorities(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
+	withAndWithoutSuccessors(t, largeClaimKeepsPriorities)
+}
+
+func largeClaimKeepsPriorities(t *testing.T, fields string) {
 	for _, limit := range []string{"capacity => 200", "rate => 200, per => '1 second'", "capacity => 200, rate => 100000, per => '1 minute'"} {
 		t.Run(limit, func(t *testing.T) {
-			q, _ := newBacklog(t, "'k', "+limit, 400, onKey+", 'priority', 9")
+			q, _ := newBacklog(t, "'k', "+limit, 400, fields+", 'priority', 9")
 			q.work(1500 * time.Millisecond)
 			q.complete(q.ClaimMany(t, q.Pool, q.lease, 3))
 			q.clock.Forward(t, 500*time.Millisecond)
