@@ -160,18 +160,27 @@ func TestS25_WeightsInAWaitList(t *testing.T) {
 	}
 }
 
+// wantHalfOfTheStarts sweeps while 20 tasks run. In each round after that, a tenant's tasks must get half of the slots that become free.
+func (q limitEnv) wantHalfOfTheStarts(tenant []uuid.UUID, rounds int) {
+	q.t.Helper()
+	q.after(0)
+	running := q.ClaimMany(q.t, q.Pool, q.lease, 20)
+	q.after(time.Second)
+	for round := range rounds {
+		q.complete(running)
+		running = q.ClaimMany(q.t, q.Pool, q.lease, 20)
+		own := slices.DeleteFunc(slices.Clone(running), func(task gen.ClaimedTask) bool { return !slices.Contains(tenant, task.ID) })
+		if len(own) != 10 {
+			q.t.Errorf("in round %d, the tenant got %d of 20 starts", round, len(own))
+		}
+	}
+}
+
 // S25, J1: tenants share the slots of tasks that were running during the last sweep.
 func TestS25_SlotsThatBecomeFree(t *testing.T) {
 	t.Parallel()
 	q, ids := newBacklog(t, "'k', capacity => 21", 200, onKey+", 'fairness_key', 'f' || i / 100")
-	q.after(0)
-	running := q.ClaimMany(t, q.Pool, q.lease, 20)
-	q.after(time.Second)
-	q.complete(running)
-	got := q.ClaimMany(t, q.Pool, q.lease, 20)
-	if second := slices.DeleteFunc(got, func(task gen.ClaimedTask) bool { return slices.Index(ids, task.ID) < 100 }); len(second) != 10 {
-		t.Errorf("the second tenant got %d of 20 starts", len(second))
-	}
+	q.wantHalfOfTheStarts(ids[100:], 1)
 }
 
 // S25, J1: a tenant keeps its turns while its last blocked tasks lie just in front of another tenant's woken ones.
@@ -182,34 +191,14 @@ func TestS25_EndOfTheFirstBacklog(t *testing.T) {
 
 func endOfTheFirstBacklog(t *testing.T, fields string) {
 	q, ids := newBacklog(t, "'k', capacity => 21", 100, fields+", 'fairness_key', 'f' || (i < 40)")
-	q.after(0)
-	running := q.ClaimMany(t, q.Pool, q.lease, 20)
-	q.after(time.Second)
-	for round := range 2 {
-		q.complete(running)
-		running = q.ClaimMany(t, q.Pool, q.lease, 20)
-		first := slices.DeleteFunc(slices.Clone(running), func(task gen.ClaimedTask) bool { return slices.Index(ids, task.ID) >= 40 })
-		if len(first) != 10 {
-			t.Errorf("in round %d, the first tenant got %d of 20 starts", round, len(first))
-		}
-	}
+	q.wantHalfOfTheStarts(ids[:40], 2)
 }
 
 // S25, J1: the tenant at the front of a wait list keeps its turns if its later tasks are behind another tenant's backlog.
 func TestS25_FirstTenantIsAlsoLast(t *testing.T) {
 	t.Parallel()
 	q, ids := newBacklog(t, "'k', capacity => 21", 200, onKey+", 'fairness_key', 'f' || (i between 45 and 149)")
-	q.after(0)
-	running := q.ClaimMany(t, q.Pool, q.lease, 20)
-	q.after(time.Second)
-	for round := range 5 {
-		q.complete(running)
-		running = q.ClaimMany(t, q.Pool, q.lease, 20)
-		first := slices.DeleteFunc(slices.Clone(running), func(task gen.ClaimedTask) bool { return slices.Contains(ids[45:150], task.ID) })
-		if len(first) != 10 {
-			t.Errorf("in round %d, the first tenant got %d of 20 starts", round, len(first))
-		}
-	}
+	q.wantHalfOfTheStarts(slices.Concat(ids[:45], ids[150:]), 5)
 }
 
 // S22: below the limit, new tasks start past the wait list. Their outcomes do not wake more of it than can run.
