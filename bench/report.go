@@ -79,7 +79,11 @@ func (g group) table(b *strings.Builder) {
 	case "idle-fleet":
 		g.fleetTable(b)
 	case "busy-fleet", "fleet-features":
-		g.backlogTable(b)
+		if g.Name == besideRiverTitle {
+			g.besideRiverTable(b)
+		} else {
+			g.backlogTable(b)
+		}
 	case "burst":
 		g.burstTable(b)
 	case "application":

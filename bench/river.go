@@ -154,12 +154,18 @@ func (q *riverQueue) count(ctx context.Context) (c counts, err error) {
 }
 
 func (q *riverQueue) work(ctx context.Context, config workConfig) error {
-	workers := river.NewWorkers()
-	err := river.AddWorkerSafely(workers, river.WorkFunc(func(_ context.Context, job *river.Job[riverArgs]) error {
+	return runRiver(ctx, q.pool, q.riverOptions, config, func(_ context.Context, job *river.Job[riverArgs]) error {
 		config.start(job.Args.Number)
 		return nil
-	}))
-	if err != nil {
+	})
+}
+
+// runRiver runs a client with the given handler until ctx ends.
+func runRiver[T river.JobArgs](ctx context.Context, pool *pgxpool.Pool, options riverOptions, config workConfig,
+	handle func(context.Context, *river.Job[T]) error,
+) error {
+	workers := river.NewWorkers()
+	if err := river.AddWorkerSafely(workers, river.WorkFunc(handle)); err != nil {
 		return err
 	}
 	names := config.queues
@@ -170,9 +176,9 @@ func (q *riverQueue) work(ctx context.Context, config workConfig) error {
 	for _, name := range names {
 		queues[name] = river.QueueConfig{MaxWorkers: config.concurrency / len(names)} // River's limits are per queue
 	}
-	client, err := river.NewClient(riverpgxv5.New(q.pool), &river.Config{
+	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger: quietLogger(), Workers: workers, Queues: queues,
-		FetchCooldown: q.cooldown, CompletedJobRetentionPeriod: config.retention,
+		FetchCooldown: options.cooldown, CompletedJobRetentionPeriod: config.retention,
 	})
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 )
 
 func TestTaskTimesVaryAndRepeat(t *testing.T) {
-	payloads := timedPayloads(0, 6000)
+	payloads := timedPayloads(busyTaskTime, 0, 6000)
 	var found [6]int // in steps of 200 ms
 	for _, p := range payloads {
 		if p.Millis < 400 || p.Millis >= 1600 {
@@ -17,7 +17,7 @@ func TestTaskTimesVaryAndRepeat(t *testing.T) {
 	if slices.Min(found[:]) < 900 || slices.Max(found[:]) > 1100 {
 		t.Errorf("the times are not uniform: %v", found)
 	}
-	if !slices.Equal(payloads[100:200], timedPayloads(100, 100)) {
+	if !slices.Equal(payloads[100:200], timedPayloads(busyTaskTime, 100, 100)) {
 		t.Error("the same tasks got other times")
 	}
 }

@@ -14,11 +14,11 @@ type timedPayload struct {
 
 func (p timedPayload) duration() time.Duration { return time.Duration(p.Millis) * time.Millisecond }
 
-// timedPayloads returns the payloads of count tasks for a busy fleet, whose numbers start at first.
-func timedPayloads(first, count int) []timedPayload {
+// timedPayloads returns the payloads of count tasks of the given mean time, whose numbers start at first.
+func timedPayloads(mean time.Duration, first, count int) []timedPayload {
 	payloads := make([]timedPayload, count)
 	for i := range payloads {
-		payloads[i] = timedPayload{first + i, tasktime.Draw(busyTaskTime, first+i).Milliseconds()}
+		payloads[i] = timedPayload{first + i, tasktime.Draw(mean, first+i).Milliseconds()}
 	}
 	return payloads
 }

@@ -80,7 +80,7 @@ func (e *env) burst(ctx context.Context, workers int, snapshot bool) (s sample, 
 		defer func() { err = errors.Join(err, release()) }()
 	}
 	var log waitLog
-	err = busyFleet{workers, goWorkers, tenantLimits}.run(ctx, pool, log.add, func(ctx context.Context) (err error) {
+	err = featureFleet(workers, goWorkers, tenantLimits).run(ctx, pool, log.add, func(ctx context.Context) (err error) {
 		sending, stop := context.WithCancel(ctx)
 		sent := make(chan error, 1)
 		go func() { sent <- sendToTenants(sending, pool) }()
@@ -100,7 +100,7 @@ func (e *env) measureBurst(ctx context.Context, pool *pgxpool.Pool, log *waitLog
 		return s, err
 	}
 	start, err := e.read(ctx)
-	if err := errors.Join(err, tenantLimits.load(ctx, pool, burstTasks)); err != nil {
+	if err := errors.Join(err, tenantLimits.load(ctx, pool, busyTaskTime, burstTasks)); err != nil {
 		return s, err
 	}
 	tasks := 0
@@ -127,11 +127,11 @@ func (e *env) measureBurst(ctx context.Context, pool *pgxpool.Pool, log *waitLog
 func sendToTenants(ctx context.Context, pool *pgxpool.Pool) error {
 	var callers errgroup.Group
 	callers.SetLimit(4)
-	gap, start := time.Duration(float64(time.Second)/(burstLoad*perTenant.idealRate(busyTaskTime))), time.Now()
+	gap, start := time.Duration(float64(time.Second)/(burstLoad*perTenant.idealRate(busySlots, busyTaskTime))), time.Now()
 	for n := 0; pause(ctx, time.Until(start.Add(time.Duration(n)*gap))) == nil; n++ {
 		callers.Go(func() error {
 			_, err := pool.Exec(context.WithoutCancel(ctx), "select pgqueue.enqueue('task', $1, resource_keys => $2)",
-				timedPayloads(burstTasks+n, 1)[0], []string{fmt.Sprint("t:", n%tenantCount)})
+				timedPayloads(busyTaskTime, burstTasks+n, 1)[0], []string{fmt.Sprint("t:", n%tenantCount)})
 			return err
 		})
 	}

@@ -42,6 +42,9 @@ func (e *env) canRun(l language) bool {
 
 // work runs one of the fleet's workers until ctx ends. Only those in Go call started.
 func (f busyFleet) work(ctx context.Context, url string, slots int, started func(wait time.Duration)) error {
+	if f.river != nil {
+		return workTimedJobs(ctx, url, *f.river, slots, started)
+	}
 	switch f.language {
 	case pythonWorkers:
 		return workInProcess(ctx, url, "../clients/python", python(), "-c", pythonFleetProgram, strconv.Itoa(slots))

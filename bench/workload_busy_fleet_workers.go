@@ -32,12 +32,12 @@ func (c featureCase) declare(ctx context.Context, pool *pgxpool.Pool) error {
 	return nil
 }
 
-// load enqueues that many tasks, in batches of 1,000.
-func (c featureCase) load(ctx context.Context, pool *pgxpool.Pool, tasks int) error {
+// load enqueues that many tasks of the given mean time, in batches of 1,000.
+func (c featureCase) load(ctx context.Context, pool *pgxpool.Pool, mean time.Duration, tasks int) error {
 	for first := 0; first < tasks; first += 1000 {
 		_, err := pool.Exec(ctx, `select count(*) from pgqueue.enqueue_many((
 			select jsonb_agg(jsonb_build_object('task_name', 'task', 'payload', $3::jsonb -> (i - $1::integer)) || jsonb_build_object(`+c.fields+`))
-			from (select $2::integer) s (n), generate_series($1::integer, least($1 + 1000, n) - 1) i))`, first, tasks, timedPayloads(first, 1000))
+			from (select $2::integer) s (n), generate_series($1::integer, least($1 + 1000, n) - 1) i))`, first, tasks, timedPayloads(mean, first, 1000))
 		if err != nil {
 			return err
 		}
@@ -53,13 +53,15 @@ func (f busyFleet) run(ctx context.Context, pool *pgxpool.Pool, started func(wai
 	defer stop()
 	running.Go(func() error {
 		for n := range f.workers {
-			running.Go(func() error { return f.work(working, pool.Config().ConnString(), (busySlots+n)/f.workers, started) })
+			running.Go(func() error { return f.work(working, pool.Config().ConnString(), (f.slots+n)/f.workers, started) })
 			if err := pause(shared, busyStartGap); err != nil {
 				return err
 			}
 		}
-		if err := awaitWorkers(shared, pool, f.workers); err != nil {
-			return err
+		if f.river == nil { // River has no leases
+			if err := awaitWorkers(shared, pool, f.workers); err != nil {
+				return err
+			}
 		}
 		defer stop()
 		return measure(shared)
@@ -106,7 +108,7 @@ func (c featureCase) work(ctx context.Context, url string, slots int, started fu
 		return run(ctx, task)
 	})
 	pgqueue.Handle(w, parentTask, func(ctx context.Context, task *pgqueue.Task[timedPayload]) error {
-		requests := featureTask.Requests(timedPayloads(9*task.Args.Number, 9))
+		requests := featureTask.Requests(timedPayloads(busyTaskTime, 9*task.Args.Number, 9))
 		children, err := pgqueue.SpawnChildren[struct{}](ctx, task, "children", requests...)
 		if err != nil {
 			return err

@@ -74,8 +74,8 @@ func featureCases() []featureCase {
 }
 
 // idealRate returns the tasks a second that the slots and limits allow, if the tasks take that long on average.
-func (l featureLimit) idealRate(mean time.Duration) float64 {
-	ideal := float64(cmp.Or(l.running, busySlots)) / mean.Seconds()
+func (l featureLimit) idealRate(slots int, mean time.Duration) float64 {
+	ideal := float64(cmp.Or(l.running, slots)) / mean.Seconds()
 	if l.rate > 0 {
 		return min(ideal, float64(l.rate))
 	}
@@ -90,8 +90,8 @@ func fleetFeaturesWorkload() workload {
 		}
 		var fleets []busyFleet
 		for _, c := range featureCases() {
-			fleets = append(fleets, busyFleet{16, goWorkers, c})
+			fleets = append(fleets, featureFleet(16, goWorkers, c))
 		}
-		return []group{e.backlogGroup(fleets)}
+		return []group{e.backlogGroup(featuresTitle, fleets)}
 	}}
 }
