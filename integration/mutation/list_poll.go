@@ -28,6 +28,21 @@ var polling = []Mutation{
 		Tests: "TestL19_L35_",
 	},
 	{
+		Name:  "timer from a search that stopped at its limit",
+		Edits: []Edit{{"_screen_claim", "if v_try > 1 or ", "if "}},
+		Tests: "TestL19_NextPollAfterSecondSearch",
+	},
+	{
+		Name:  "skipped task that wakes nobody else",
+		Edits: []Edit{{"_screen_claim", "v_try > 1 or c.yielding", "v_try > 1"}},
+		Tests: "TestL35_SkippedTaskWakesNextWaiter",
+	},
+	{
+		Name:  "suspect that wakes nobody else",
+		Edits: []Edit{{"_screen_claim", " or c.suspect_floor is not null", ""}},
+		Tests: "TestL35_SuspectThatIsLeftWakesNextWaiter",
+	},
+	{
 		Name:  "waiter that runs out",
 		Edits: []Edit{{"_waiter_change", "then 'extend'", "then null"}},
 		Tests: "TestL35_WaiterLasts",

@@ -28,6 +28,7 @@ declare
 	v_expires_at timestamptz;
 	v_ctids tid[];
 	v_run_after timestamptz;
+	v_first_id uuid;
 	v_rest record;
 	v_next_due timestamptz;
 begin
@@ -45,11 +46,12 @@ begin
 		-- Find the next lower priority and its first lane (see _lane). The lane for tasks without a fairness key sorts last. So if a
 		-- different lane is first, this priority has tasks with fairness keys, and must be claimed by round robin.
 		if p_ranges is null then
-			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "may be claimed" }}, t.expires_at, t.run_after
-			into v_priority, v_lane, v_due, v_claimable, v_expires_at, v_run_after
+			select t.priority::integer, t.lane, t.run_after <= p_now, {{ template "suits the claim" }}, t.expires_at, t.run_after, t.id
+			into v_priority, v_lane, v_due, v_claimable, v_expires_at, v_run_after, v_first_id
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority < v_priority
-			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after
+				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid) -- passes the tasks that concurrent claims have taken
+			order by t.priority desc, case when pgqueue._lanes_indexed() then t.lane end, t.run_after, t.id
 			limit 1;
 		else
 			v_next_due := '-infinity';
@@ -84,12 +86,13 @@ begin
 			v_claimed := pgqueue._claim_round_robin(p_namespace, p_queue, p_lease_id, p_task_names, p_suspect_floor, v_remaining, p_now,
 				v_priority, p_ranges, v_claimed);
 		else
-			if p_ranges is null then
+			if p_ranges is null then -- begin at the task found above, so that the dead entries in front of it are read only once
 				v_ctids := array(
 					select t.ctid
 					from pgqueue.task_live t
 					where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = v_priority
-						and t.lane = {{ template "unkeyed lane" }} and t.run_after <= p_now and {{ template "may be claimed" }}
+						and t.lane = {{ template "unkeyed lane" }} and (t.run_after, t.id) >= (v_run_after, v_first_id)
+						and t.run_after <= p_now and {{ template "may be claimed" }}
 					order by t.run_after, t.id
 					limit v_remaining
 					for no key update skip locked);

@@ -1,8 +1,10 @@
-{{- /* Whether a claim may take the task t, if it is due. */ -}}
-{{- define "may be claimed" -}}
+{{- /* Whether a claim may take the task t, if it is due and no other claim has taken it. */ -}}
+{{- define "suits the claim" -}}
 (t.name = any (p_task_names) and t.crash_limit > p_suspect_floor) is not false and pgqueue._is_capable(p_task_names, t.policy)
-					and not pgqueue._past_expiry(t.expires_at, p_now) and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
+					and not pgqueue._past_expiry(t.expires_at, p_now)
 {{- end -}}
+{{- /* Whether a claim may take the task t, if it is due. */ -}}
+{{- define "may be claimed" }}{{ template "suits the claim" }} and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid){{ end -}}
 {{- $due := `select from pgqueue.task_live t
 				where t.namespace = p_namespace and t.queue = p_queue and t.claimable and t.priority = p_priority
 					and t.run_after <= p_now` -}}
