@@ -11,6 +11,7 @@ import { Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 import { pool, rows, until, url } from './fixture.js';
 import * as pgqueue from './worker/index.js';
+import { fromEpoch } from './worker/time.js';
 
 const { declareSchedules, declareTask, enqueue, enqueueMany, sendSignal } = pgqueue;
 const builder = knex({ client: 'pg', connection: { connectionString: url } });
@@ -90,6 +91,16 @@ for (const [name, transaction] of Object.entries(transactions)) {
     }), pgqueue.StandbyError);
   });
 
+  test(`an enqueue through ${name} runs once, and its receipts keep their order`, async () => {
+    const priorities = Array.from({ length: 200 }, (_, i) => (37 * i) % 100);
+    await transaction(async (db) => {
+      await enqueue(db, 'mail');
+      const receipts = await enqueueMany(db, priorities.map((priority) => ({ taskName: 'mail', priority })));
+      assert.deepEqual(receipts.map(({ priority }) => priority), priorities);
+    });
+    assert.deepEqual(await rows('select count(*)::int from pgqueue.task'), [[201]]);
+  });
+
   test(`batches, declarations and their errors pass through ${name}`, async () => {
     const runAfter = new Date('2100-01-02T03:04:05.678Z');
     await transaction(async (db) => {
@@ -153,6 +164,30 @@ test('options', async () => {
     [[false, 0, { backoff: 1100, max_backoff: 2000, timeout: 3000, lease: 40000, expires_at: Date.parse('2101-01-01') }, start]]);
   assert.deepEqual(await rows("select name from pgqueue.task where namespace = 'other'"), [['d']]);
   await rows("select pgqueue.delete_namespace(namespace => 'other')");
+});
+
+test('the times of a receipt do not depend on the settings of the session', () => transactions.pg(async (db) => {
+  await db.query("set local datestyle = 'SQL, DMY'");
+  const times = ['0001-01-01', '0099-03-01', '1883-01-01 00:00:00.5', '1969-12-31 23:59:59.9995', '2000-02-29 23:59:59.999999',
+    '2100-03-01 00:00:00.01', '9999-12-31 23:59:59.999'].map((time) => `${time}Z`);
+  for (const time of [...times, 'infinity', '-infinity']) {
+    const { taskId } = await enqueue(db, 'mail', null, { activeKey: time });
+    const { rows: [stored] } = await db.query(`update pgqueue.task_live set run_after = $2 where id = $1
+      returning extract(epoch from run_after) as run_after, extract(epoch from created_at) as created_at`, [taskId, time]);
+    const expected = [stored.run_after, stored.created_at].map((seconds) => fromEpoch(Number(seconds)).getTime());
+    for (const zone of ['UTC', 'America/New_York', 'Asia/Kathmandu', 'Africa/Monrovia', 'Pacific/Kiritimati']) {
+      await db.query(`set local timezone = '${zone}'`);
+      const single = await enqueue(db, 'mail', null, { activeKey: time });
+      for (const { runAfter, createdAt } of [single, ...await enqueueMany(db, [{ taskName: 'mail', activeKey: time }])])
+        assert.deepEqual([runAfter.getTime(), createdAt.getTime()], expected, `${time} in ${zone}`);
+    }
+  }
+}));
+
+test('an enqueue is called in the select list, where it costs the server less', async (t) => {
+  const query = t.mock.fn((text, values) => pool.query(text, values));
+  await enqueue({ query }, 'mail');
+  assert.match(query.mock.calls[0].arguments[0], /^select to_json\(pgqueue\.try_enqueue\(/);
 });
 
 test('unique', async () => {
