@@ -50,6 +50,13 @@ class Enqueue(TestCase):
         self.assertEqual((result.task.run_after, echo.get_result(result.id)), (later, result))
         self.assertTrue(sql("select run_after = '2100-01-01 00:00+00' from pgqueue.task"))
 
+    def test_a_time_that_is_in_the_year_10000_for_the_session(self) -> None:
+        later = datetime(9999, 12, 31, 12, tzinfo=timezone.utc)
+        sql("set local timezone = 'Pacific/Kiritimati'")
+        with self.assertNumQueries(1) as queries:
+            self.assertEqual(echo.using(run_after=later).enqueue().task.run_after, later)
+        self.assertIn("to_json(pgqueue.try_enqueue(", queries[0]["sql"])
+
     @options(NAMESPACE="shop", TASK_OPTIONS={"shop.tasks.echo": {"MAX_ATTEMPTS": 7, "TIMEOUT": timedelta(minutes=1)}})
     def test_options(self) -> None:
         query = "select concat_ws(' ', max_attempts, policy ->> 'timeout') from pgqueue.get_task(%s, 'shop')"

@@ -13,12 +13,10 @@ from .key_checks import KeyChecks, none_keys
 from .notices import relay_once
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
-from .times import Duration, from_epoch
+from .times import Duration, from_json
 
 OMITTED: Any = object()  # the default of a key, for which None is reported
-RECEIPT = """to_jsonb(r) || jsonb_build_object(
-    'run_after', extract(epoch from r.run_after), 'created_at', extract(epoch from r.created_at))"""
-RECEIPTS = f"coalesce(json_agg({RECEIPT} order by r.ordinal), '[]')"
+RECEIPTS = "coalesce(json_agg(r order by r.ordinal), '[]')"
 
 
 @dataclass(frozen=True)
@@ -91,7 +89,7 @@ def _enqueue(
     args = {name: value for name, value in dict(locals()).items() if value is not OMITTED}
     del args["db"], args["unique"], args["strict_keys"]
     as_text("task_name", task_name)
-    query, checks = call(db, "try_enqueue_unique" if unique else "try_enqueue", args, RECEIPT), KeyChecks(strict_keys)
+    query, checks = call(db, "try_enqueue_unique" if unique else "try_enqueue", args), KeyChecks(strict_keys)
     checks.request(args, none_keys(args))
     row = yield query
     checks.receipts([row])
@@ -145,7 +143,7 @@ def receipt(row: dict[str, Any]) -> Receipt:
     if warning := (row.get("error_detail") or {}).get("warning"):
         relay_once(warning)
     for name in "run_after", "created_at":
-        row[name] = None if row[name] is None else from_epoch(row[name])
+        row[name] = None if row[name] is None else from_json(row[name])
     return Receipt(**{field.name: row[field.name] for field in fields(Receipt)})
 
 

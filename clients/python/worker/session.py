@@ -27,12 +27,19 @@ class Query(NamedTuple):
 Operation = Generator[Query, Any, T]
 
 
-def call(db: object, function: str, args: Mapping[str, object], result: str) -> Query:
-    """Builds a call of a pgqueue function, aliased r. Only the values of args may be untrusted."""
+def call(db: object, function: str, args: Mapping[str, object], result: str | None = None) -> Query:
+    """Builds a call of a pgqueue function, aliased r. Only the values of args may be untrusted.
+
+    Without the expression result, it returns the function's one row as it is, which costs the server less.
+    """
     params, named = encode(args), []
     for name, value in params.items():
         named.append(f"{name} => %s::{'text[]' if isinstance(value, list) else 'text'}::{TYPES.get(name, 'text')}")
-    sql = f"select ({result})::text as result from pgqueue.{function}({', '.join(named)}) r"
+    source = f"pgqueue.{function}({', '.join(named)})"
+    if result:
+        sql = f"select ({result})::text as result from {source} r"
+    else:
+        sql = f"select to_json({source})::text as result"
     return Query(db, sql, [value if isinstance(value, list) else str(value) for value in params.values()])
 
 

@@ -1,10 +1,13 @@
 """Converts durations and times to and from SQL."""
 
 import math
+import re
 from datetime import datetime, timedelta, timezone
 
 Duration = float | timedelta  # a number is in seconds
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+JSON_TIME = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):([\d.]+)[-+](\d+):(\d+)(?::(\d+))?")
+CALENDAR_CYCLE = timedelta(days=146097)  # the calendar repeats after 400 years
 
 
 def to_seconds(duration: Duration) -> float:
@@ -18,3 +21,14 @@ def interval(duration: Duration) -> str:
 
 def from_epoch(seconds: float) -> datetime:
     return EPOCH + timedelta(seconds=seconds)
+
+
+def from_json(text: str) -> datetime:
+    """Reads a time in PostgreSQL's JSON. In the session's zone, its year can be 1 BC or 10000, which datetime lacks."""
+    if not (match := JSON_TIME.match(text)):
+        raise ValueError(f"{text} is not a finite time")
+    year, month, day, hour, minute, second, *zone = map(float, match.groups("0"))
+    cycles, year = divmod((1 - year if text.endswith("BC") else year) - 2000, 400)
+    midnight = datetime(2000 + int(year), int(month), int(day), tzinfo=timezone.utc) - EPOCH + cycles * CALENDAR_CYCLE
+    offset = timedelta(hours=zone[0], minutes=zone[1], seconds=zone[2]) * (1 if "+" in text else -1)
+    return from_epoch((midnight + timedelta(hours=hour, minutes=minute, seconds=second) - offset).total_seconds())

@@ -187,6 +187,33 @@ class Requests(Database):
         self.assertEqual(query("select name from pgqueue.task where namespace = 'other'"), [("d",)])
         query("select pgqueue.delete_namespace(namespace => 'other')")
 
+    def test_times_do_not_depend_on_the_settings_of_the_session(self):
+        times = [
+            datetime(*parts, tzinfo=timezone.utc)
+            for parts in [
+                (1, 1, 1),
+                (1883, 1, 1, 0, 0, 0, 500000),
+                (1969, 12, 31, 23, 59, 59, 999500),
+                (2000, 2, 29, 23, 59, 59, 999999),
+                (2100, 3, 1, 0, 0, 0, 10),
+                (9999, 12, 31, 23, 59, 59),
+            ]
+        ]
+        for zone in "UTC", "America/New_York", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Kiritimati":
+            with self.subTest(zone), self.db, self.db.cursor() as cursor:
+                cursor.execute("set local datestyle = 'SQL, DMY'; set local timezone = %s", [zone])
+                receipts = [pgqueue.enqueue(self.db, "mail", run_after=time) for time in times]
+                receipts += pgqueue.enqueue_many(self.db, [pgqueue.Request("mail", run_after=time) for time in times])
+                self.assertEqual([receipt.run_after for receipt in receipts], 2 * times)
+                self.assertEqual({receipt.run_after.tzinfo for receipt in receipts}, {timezone.utc})
+        self.assertEqual(query("select count(*) from pgqueue.task"), [(5 * 2 * len(times),)])
+
+    def test_an_enqueue_is_called_in_the_select_list(self):
+        """There it costs the server less."""
+        pgqueue.enqueue(self.db, "mail")
+        [(sql,)] = query("select query from pg_stat_activity where pid = %s", self.db.info.backend_pid)
+        self.assertRegex(sql, r"^select to_json\(pgqueue\.try_enqueue\(")
+
     def test_unique(self):
         dispositions = [pgqueue.enqueue(self.db, "mail", 1, unique=u).disposition for u in (True, True, False)]
         self.assertEqual(dispositions, ["CREATED", "REUSED", "CREATED"])

@@ -9,7 +9,7 @@ from .. import session
 from ..errors import RaceError
 from ..key_checks import note_enqueue
 from ..notices import warn_once
-from ..producer import RECEIPT, RECEIPTS, Receipt, receipt, rejection
+from ..producer import RECEIPTS, Receipt, receipt, rejection
 from ..request import as_items
 from .context import current_task
 from .options import Options
@@ -33,7 +33,7 @@ class Producer:
         """A rejection leaves the caller's transaction usable."""
         args = dict(vars(call.request))
         function = "try_enqueue_unique" if args.pop("unique") else "try_enqueue"
-        return self._store([call], lambda: [self._call(function, args, RECEIPT)])[0]
+        return self._store([call], lambda: [self._call(function, args)])[0]
 
     def many(self, calls: Sequence[Call]) -> list[Enqueued]:
         """Stores all calls or none: as with bulk_create, a rejection rolls back the enclosing atomic().
@@ -45,7 +45,7 @@ class Producer:
         with transaction.mark_for_rollback_on_error(self._options.database):
             return self._store(calls, lambda: self._call("enqueue_many", args, RECEIPTS))
 
-    def _call(self, function: str, args: dict[str, Any], result: str) -> Any:
+    def _call(self, function: str, args: dict[str, Any], result: str | None = None) -> Any:
         return session.fetch(
             *session.call(self._connection, function, args | {"namespace": self._options.namespace}, result)
         )
