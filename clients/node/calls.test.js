@@ -34,6 +34,53 @@ for (const mode of ['url', 'pool']) {
   });
 }
 
+/** Calls work with running tasks, which it can end, and the names of the calls that complete them. Returns the logged messages. */
+async function withGates(t, count, work) {
+  const calls = [];
+  const gates = [];
+  intercept(t, 'pgqueue.complete', Infinity, (send, sql) => calls.push(/pgqueue\.(complete\w*)/.exec(sql)[1]) && send());
+  const receipts = await enqueueMany(pool, Array.from({ length: count }, (_, payload) => ({ taskName: 'gated', payload })));
+  const gated = ({ payload }) => new Promise((resolve) => { gates[payload] = () => resolve(payload); });
+  const logged = await withWorker({}, { gated }, async () => {
+    await eventually(() => Object.keys(gates).length === count);
+    await work(receipts.map((receipt, i) => ({ ...receipt, end: gates[i] })), calls).finally(() => gates.forEach((end) => end()));
+  });
+  return logged.map(({ message }) => message.replace(/^task \S+ /, ''));
+}
+
+test('an outcome that comes alone is written with complete, although other tasks are running', async (t) => {
+  const logged = await withGates(t, 3, async ([first, ...others], calls) => {
+    first.end();
+    assert.equal(await resultOf(first), 0);
+    for (const task of others) task.end();
+    assert.deepEqual(await Promise.all(others.map(resultOf)), [1, 2]);
+    assert.deepEqual(calls, ['complete', 'complete_many']);
+  });
+  assert.deepEqual(logged, []);
+});
+
+for (const [ending, statement, warnings] of [
+  ['is released', 'rollback', []],
+  ['outlasts the call', "select pg_cancel_backend(pid) from pg_stat_activity where pg_backend_pid() = any (pg_blocking_pids(pid)); rollback",
+    ['complete: error: canceling statement due to user request']],
+]) {
+  test(`behind a single outcome whose lock ${ending}, the next is written as a batch`, async (t) => {
+    const locker = await pool.connect();
+    t.after(() => locker.release(true));
+    const logged = await withGates(t, 2, async ([locked, other], calls) => {
+      await locker.query(`begin; select pgqueue.guard(id, lease_number) from pgqueue.task where id = '${locked.taskId}'`);
+      locked.end();
+      await until('exists (select from pg_stat_activity where $1 = any (pg_blocking_pids(pid)))', locker.processID);
+      other.end();
+      assert.equal(await resultOf(other), 1);
+      assert.deepEqual(calls, ['complete', 'complete_many']);
+      await locker.query(statement);
+      assert.equal(await resultOf(locked), 0);
+    });
+    assert.deepEqual(logged, warnings);
+  });
+}
+
 for (const [count, name] of [[1, 'complete'], [2, 'complete_many']]) {
   test(`${name} is prepared, except on the application's connections`, async (t) => {
     const calls = [];
