@@ -1,6 +1,7 @@
 // Tests which calls a task costs, and that saving calls delays no task, also behind PgBouncer.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import pg from 'pg';
 import { eventually, intercept, newPool, perform, pool, resultOf, rows, until, url as directUrl, withWorker } from './fixture.js';
 import { startPooler } from './pooler-fixture.js';
 import { configure as resolveConfig } from './worker/config.js';
@@ -33,6 +34,79 @@ for (const mode of ['url', 'pool']) {
     });
   });
 }
+
+/** Stops the worker's clock, and returns a function that moves it forward by some seconds. */
+function stopClock(t) {
+  let time = performance.now();
+  t.mock.method(performance, 'now', () => time);
+  return (seconds) => { time += 1000 * seconds; };
+}
+
+/** From now on, it is as if each notification went to another worker, which is dead. */
+function loseNotifications(t) {
+  const { emit } = pg.Client.prototype;
+  t.mock.method(pg.Client.prototype, 'emit', function filtered(event, ...args) {
+    return event !== 'notification' && emit.call(this, event, ...args);
+  });
+}
+
+const UNHURRIED = { poll: 3600, lease: 3600 };
+const LIMITED = { resourceKeys: ['mutex'] };
+const successes = async () => (await rows("select count(*)::int from pgqueue.task where status = 'SUCCESSFUL'"))[0][0];
+
+test('a long task with resource keys takes one poll', async (t) => {
+  const [polls, advance] = [watchPolls(t), stopClock(t)];
+  await withWorker(UNHURRIED, { long: () => advance(1) }, async () => {
+    await until("poll_state = 'waiting' from pgqueue.lease");
+    polls.length = 0;
+    for (let i = 0; i < 10; i++) await perform('long', null, LIMITED);
+    assert.ok(polls.length < 15, `${polls.length} polls`);
+  });
+});
+
+for (const [when, seconds, end, options] of [
+  ['a short task', 0.09, ok],
+  ['a task that its handler completes', 1, (task) => task.transaction((db) => task.complete(db))],
+  ['a task of a worker that cannot notify', 1, ok, (t) => ({ pool: newPool(t, { options: '-c pgqueue.notify=off' }) })],
+  ['a task of a worker whose pool turns notifications off', 1, ok,
+    (t) => ({ pool: newPool(t).on('connect', (client) => client.query('set pgqueue.notify = off')) })],
+]) {
+  test(`the slot of ${when} is used without a notification`, async (t) => {
+    watchPolls(t);
+    const advance = stopClock(t);
+    const first = (task) => {
+      loseNotifications(t);
+      advance(seconds);
+      return end(task);
+    };
+    await withWorker({ ...UNHURRIED, ...options?.(t) }, { first, ok }, async () => {
+      await until("poll_state = 'waiting' from pgqueue.lease");
+      const [, next] = await enqueueMany(pool, [{ taskName: 'first', priority: 1, ...LIMITED }, { taskName: 'ok', ...LIMITED }]);
+      assert.equal(await resultOf(next), 1);
+    });
+  });
+}
+
+test('a worker takes the slot that a dead one was notified of, and then stops relying on notifications', async (t) => {
+  const [polls, advance] = [watchPolls(t), stopClock(t)];
+  let started = 0;
+  const long = () => {
+    if (!started++) loseNotifications(t);
+    advance(1);
+  };
+  await withWorker(UNHURRIED, { long }, async () => {
+    await until("poll_state = 'waiting' from pgqueue.lease");
+    await enqueueMany(pool, Array(3).fill({ taskName: 'long', ...LIMITED }));
+    await eventually(successes);
+    const before = polls.length;
+    await eventually(() => {
+      if (started < 2) advance(0.1);
+      return started >= 2;
+    });
+    await eventually(async () => await successes() === 3);
+    assert.ok(polls.length - before <= 3, `${polls.length - before} polls`);
+  });
+});
 
 /** Calls work with running tasks, which it can end, and the names of the calls that complete them. Returns the logged messages. */
 async function withGates(t, count, work) {
@@ -229,10 +303,9 @@ test('prefetching stops behind long tasks among short ones, and resumes without 
 });
 
 test('tasks of 30 ms are prefetched in numbers that make the cost of a claim negligible', async (t) => {
-  let time = performance.now();
-  t.mock.method(performance, 'now', () => time);
+  const advance = stopClock(t);
   const count = async () => {
-    time += 30;
+    advance(0.03);
     return (await rows("select count(*)::int from pgqueue.task where status = 'RUNNING'"))[0][0];
   };
   await withWorker({ concurrency: 1, prefetch: 15 }, { count }, async () => {
