@@ -1,10 +1,12 @@
 """Tests which polls a worker saves and which it still makes, directly and through PgBouncer."""
 
+import itertools
 import os
 import shutil
 import subprocess
 import tempfile
 import threading
+import time
 from contextlib import closing
 from pathlib import Path
 from unittest.mock import PropertyMock, patch
@@ -16,6 +18,7 @@ from fixtures import URL
 from relay import Relayed
 from worker.database import Database
 from worker.lease import Lease
+from worker.listener import Listener
 
 
 class Calls(Relayed):
@@ -109,6 +112,91 @@ class Direct(Calls):
 
 class DirectWithPsycopg2(Direct):
     driver = "psycopg2"
+
+
+class FreedSlots(Calls):
+    """Who polls after a task with resource keys. The worker's clock almost stands still, unless a test moves it."""
+
+    def setUp(self):
+        super().setUp()
+        self.settings["lease"] = 3600
+        self.without_timers()
+        self.time, ticks = time.monotonic(), itertools.count()
+        for module in "worker", "listener":
+            self.enterContext(patch(f"worker.{module}.monotonic", lambda: self.time + next(ticks) / 1e6))
+        self.threads = []
+
+    def long(self, _):
+        self.threads.append(threading.current_thread())
+        self.time += 1
+
+    def lose_notifications(self):
+        """From now on, it is as if each went to another worker, which is dead."""
+        self.enterContext(patch.object(Listener, "_deliver", lambda _, notifications, idle=False: notifications()))
+
+    def enqueue_in_line(self, *names):
+        self.await_idle()
+        requests = [pgqueue.Request(name, resource_keys=["a"], priority=-i) for i, name in enumerate(names)]
+        pgqueue.enqueue_many(self.db, requests, namespace=self.namespace)
+
+    def check_without_notification(self, first):
+        with self.working(first, bool):
+            self.enqueue_in_line("first", "bool")
+            self.succeed(2)
+
+    def test_a_long_task_costs_one_poll(self):
+        with self.working(self.long):
+            self.await_idle()
+            before = self.relay.count("pgqueue.poll")
+            for _ in range(20):
+                self.enqueue("long", resource_keys=["a"])
+                self.succeed()
+                self.threads.pop().join()
+            self.assertLessEqual(self.relay.count("pgqueue.poll") - before, 22)
+
+    def test_a_short_task(self):
+        def first(_):
+            self.lose_notifications()
+            self.time += 0.05
+
+        self.check_without_notification(first)
+
+    def test_a_worker_that_cannot_notify(self):
+        def first(task):
+            self.long(task)
+
+        self.settings["connect_params"]["options"] = "-c pgqueue.notify=off"
+        self.check_without_notification(first)
+
+    def test_a_handler_completes_without_a_notification(self):
+        def first(task):
+            self.long(task)
+            with task.transaction() as cursor:
+                cursor.execute("set local pgqueue.notify = off")
+                task.complete(cursor)
+
+        self.check_without_notification(first)
+
+    def test_an_async_handler_completes_without_a_notification(self):
+        async def first(task):
+            self.long(task)
+            async with task.transaction() as cursor:
+                await cursor.execute("set local pgqueue.notify = off")
+                await task.complete(cursor)
+
+        self.check_without_notification(first)
+
+    def test_the_notified_worker_is_dead(self):
+        def first(task):
+            self.lose_notifications()
+            self.long(task)
+
+        with self.working(first, self.long):
+            self.enqueue_in_line("first", "long", "long")
+            self.succeed()
+            self.threads.pop().join()
+            self.time += 1.1
+            self.succeed(2)  # the last task needs no wait, because the worker has stopped relying on notifications
 
 
 class Pooled(Calls):

@@ -242,9 +242,10 @@ class Task(TaskFields):
     def _is_ordinary(self) -> bool:
         """Whether its success leaves no task that only a poll would find.
 
-        A later attempt may be the suspect of a crash, which holds back others. An enqueue can turn notifications off.
+        A later attempt may be the suspect of a crash, which holds back others. The handler's transaction can turn
+        notifications off, both of an enqueue and of the resource keys that its completion frees.
         """
-        return self.attempt == 1 and not self.resource_keys and not self._caller.has_enqueued
+        return self.attempt == 1 and not self._caller.has_enqueued and not (self.resource_keys and self._completed)
 
     def _log(self, error: BaseException | None) -> None:
         if error is not None and not isinstance(error, Snooze):

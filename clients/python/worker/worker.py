@@ -37,6 +37,7 @@ from .store import DatabaseStore
 from .task import Handler, Hook, Task
 
 log = logging.getLogger("pgqueue")
+LONG_LIMITED_TASK = 0.1  # seconds of holding resource keys, beside which the delay of a notification does not matter
 
 
 def spawn(target: Callable[..., None], *args: object) -> None:
@@ -77,6 +78,7 @@ class Worker:
         self._shutdown_at = math.inf
         self._claim_at = -math.inf
         self._timer = math.inf  # the earliest time at which the database has asked for a poll
+        self._check_at = math.inf  # when to poll in case the worker that an outcome has notified of a free slot is dead
         self._claimed_at = -math.inf  # when the last successful claim was sent
         self._filled = False  # it got all that it asked for, so more tasks may be waiting
         self._heartbeats = Heartbeats(self._db, self._leases, self._heartbeat, self._done)
@@ -198,6 +200,8 @@ class Worker:
             while self._shutdown_at == math.inf and self._supervise():
                 self._report_wait()
                 shrink_overflows()
+                if monotonic() >= self._check_at:
+                    self._wake.set()
                 sleep(0.05)
             if running := sum(not task.returned for task in self._running()):
                 left = max(0, self._shutdown_at - monotonic())
@@ -355,9 +359,10 @@ class Worker:
         with self._lock:
             running, sent = len(self._tasks), monotonic()
             backlog, self._filled = self._filled, False
+            checking, self._check_at = sent >= self._check_at, math.inf
         self._vitals.claim_started()
         try:
-            routine = self._claim_at > -math.inf  # nothing has woken the worker
+            routine = self._claim_at > -math.inf or checking  # only the time has woken the worker
             count = int(min(self._config.concurrency - running, self._tasks_left))
             *rows, last = lease.poll(count, routine, self._maintenance.runner(), self._shuffle)
         except Exception as error:
@@ -402,7 +407,7 @@ class Worker:
         return DatabaseStore(self._db, lease, row)
 
     def _execute(self, task: Task, lease: Lease, store: DatabaseStore) -> None:
-        ordinary = False
+        ordinary, started = False, monotonic()
         try:
             handler = self._handlers.get(task.name, self._fallback)
             assert handler is not None  # the lease claims no other types
@@ -424,8 +429,12 @@ class Worker:
             task.returned = True
             with self._lock:
                 del self._tasks[task]
-                if not (ordinary and self._awaits_notification(lease)):
+                lasted = monotonic() - started
+                brief = task.resource_keys and lasted < LONG_LIMITED_TASK
+                if brief or not (ordinary and self._awaits_notification(lease)):
                     self._wake.set()
+                elif task.resource_keys:
+                    self._check_at = min(self._check_at, monotonic() + lasted)
 
     def _awaits_notification(self, lease: Lease) -> bool:
         """Whether the worker had a free slot all along, and will hear of the next task without polling."""
