@@ -143,12 +143,15 @@ for (const [ending, statement, warnings] of [
     t.after(() => locker.release(true));
     const logged = await withGates(t, 2, async ([locked, other], calls) => {
       await locker.query(`begin; select pgqueue.guard(id, lease_number) from pgqueue.task where id = '${locked.taskId}'`);
-      locked.end();
-      await until('exists (select from pg_stat_activity where $1 = any (pg_blocking_pids(pid)))', locker.processID);
-      other.end();
-      assert.equal(await resultOf(other), 1);
-      assert.deepEqual(calls, ['complete', 'complete_many']);
-      await locker.query(statement);
+      try {
+        locked.end();
+        await until('exists (select from pg_stat_activity where $1 = any (pg_blocking_pids(pid)))', locker.processID);
+        other.end();
+        assert.equal(await resultOf(other), 1);
+        assert.deepEqual(calls, ['complete', 'complete_many']);
+      } finally {
+        await locker.query(statement);
+      }
       assert.equal(await resultOf(locked), 0);
     });
     assert.deepEqual(logged, warnings);
