@@ -64,7 +64,11 @@ for (const [moment, count] of [['open_lease', 1], ['pgqueue.poll', 1], ['pgqueue
   test(`stop during ${moment} waits until nothing is left`, async (t) => {
     await enqueueMany(pool, Array(count).fill({ taskName: 'one' }));
     const logger = recorder();
-    const worker = new Worker({ url, queues: ['default'], logger }, { one });
+    const ends = [];
+    const together = (task) => one(task).then(() => new Promise((resolve) => { // only such outcomes make a batch
+      if (ends.push(resolve) === count) for (const end of ends) end(1);
+    }));
+    const worker = new Worker({ url, queues: ['default'], logger }, { one: together });
     await new Promise((resolve, reject) => {
       intercept(t, moment, 1, (send) => {
         resolve(worker.stop());
