@@ -92,3 +92,10 @@ delete from pgqueue.statistic where seconds = 1;
 select pgqueue.complete_many(r.ids, r.lease_numbers, namespace => c.namespace, archive => true) from to_count c, run_tasks(c.namespace, c.n) r;
 
 vacuum analyze;
+
+-- A worker stays busy with a backlog, in front of which 10,000 index entries await a vacuum.
+select pgqueue.enqueue('undeclared', namespace => 'busy') from generate_series(1, 10100);
+create table busy_worker as select pgqueue.open_lease('budgets', '1 hour', namespace => 'busy') as lease_id;
+select pgqueue.poll(lease_id, 10000, '1 hour', namespace => 'busy') from busy_worker;
+select pgqueue.poll(lease_id, 1, '1 hour', namespace => 'busy') from busy_worker;
+delete from pgqueue.claim_position where namespace = 'busy';
