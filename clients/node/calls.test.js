@@ -92,7 +92,7 @@ test('a worker takes the slot that a dead one was notified of, and then stops re
   let started = 0;
   const long = () => {
     if (!started++) loseNotifications(t);
-    advance(1);
+    advance(started === 1 ? 400 : 1); // longer than the test waits for the next task
   };
   await withWorker(UNHURRIED, { long }, async () => {
     await until("poll_state = 'waiting' from pgqueue.lease");

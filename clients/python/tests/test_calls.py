@@ -196,7 +196,7 @@ class FreedSlots(Calls):
             self.succeed()
             self.threads.pop().join()
             poll = self.enterContext(patch.object(Lease, "poll", autospec=True, side_effect=Lease.poll))
-            self.time += 1.1
+            self.time += 0.3
             self.succeed(2)  # the last task needs no wait, because the worker has stopped relying on notifications
             _, _, routine, *_ = poll.call_args_list[0].args
             self.assertTrue(routine)  # only such a poll ends the turn of the dead worker

@@ -3,6 +3,7 @@
 import math
 import re
 from datetime import datetime, timedelta, timezone
+from functools import lru_cache
 
 Duration = float | timedelta  # a number is in seconds
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
@@ -23,6 +24,7 @@ def from_epoch(seconds: float) -> datetime:
     return EPOCH + timedelta(seconds=seconds)
 
 
+@lru_cache(maxsize=16)  # the receipts of a batch have few different times
 def from_json(text: str) -> datetime:
     """Reads a time in PostgreSQL's JSON. In the session's zone, its year can be 1 BC or 10000, which datetime lacks."""
     if not (match := JSON_TIME.match(text)):

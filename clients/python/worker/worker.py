@@ -38,6 +38,7 @@ from .task import Handler, Hook, Task
 
 log = logging.getLogger("pgqueue")
 LONG_LIMITED_TASK = 0.1  # seconds of holding resource keys, beside which the delay of a notification does not matter
+MAX_CHECK_DELAY = 0.25  # seconds for which a notified worker that is dead can leave a key's slot unused
 
 
 def spawn(target: Callable[..., None], *args: object) -> None:
@@ -434,7 +435,7 @@ class Worker:
                 if brief or not (ordinary and self._awaits_notification(lease)):
                     self._wake.set()
                 elif task.resource_keys:
-                    self._check_at = min(self._check_at, monotonic() + lasted)
+                    self._check_at = min(self._check_at, monotonic() + min(lasted, MAX_CHECK_DELAY))
 
     def _awaits_notification(self, lease: Lease) -> bool:
         """Whether the worker had a free slot all along, and will hear of the next task without polling."""

@@ -14,7 +14,7 @@ declare
 begin
 	execute 'select ''pgqueue.task_claim_idx_'' || get_shard_id_for_distribution_column(''pgqueue.task_live'', $1)'
 		into v_index using p_namespace;
-	select count(*) + pg_stat_get_xact_tuples_returned(to_regclass(v_index)) + 2 * pg_stat_get_xact_blocks_fetched(to_regclass(v_index))
+	select count(*) + pg_stat_get_xact_tuples_returned(to_regclass(v_index)) + pg_stat_get_xact_blocks_fetched(to_regclass(v_index))
 	into v_reads
 	from pgqueue.claim_position p
 	where p.namespace = p_namespace and p.key = 0;
