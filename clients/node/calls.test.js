@@ -109,13 +109,13 @@ test('a worker takes the slot that a dead one was notified of, and then stops re
 });
 
 /** Calls work with running tasks, which it can end, and the names of the calls that complete them. Returns the logged messages. */
-async function withGates(t, count, work) {
+async function withGates(t, count, work, options = {}) {
   const calls = [];
   const gates = [];
   intercept(t, 'pgqueue.complete', Infinity, (send, sql) => calls.push(/pgqueue\.(complete\w*)/.exec(sql)[1]) && send());
   const receipts = await enqueueMany(pool, Array.from({ length: count }, (_, payload) => ({ taskName: 'gated', payload })));
   const gated = ({ payload }) => new Promise((resolve) => { gates[payload] = () => resolve(payload); });
-  const logged = await withWorker({}, { gated }, async () => {
+  const logged = await withWorker(options, { gated }, async () => {
     await eventually(() => Object.keys(gates).length === count);
     await work(receipts.map((receipt, i) => ({ ...receipt, end: gates[i] })), calls).finally(() => gates.forEach((end) => end()));
   });
@@ -131,6 +131,14 @@ test('an outcome that comes alone is written with complete, although other tasks
     assert.deepEqual(calls, ['complete', 'complete_many']);
   });
   assert.deepEqual(logged, []);
+});
+
+test('a full worker writes even one outcome as a batch, which needs no second connection if it is late', async (t) => {
+  await withGates(t, 2, async ([first], calls) => {
+    first.end();
+    assert.equal(await resultOf(first), 0);
+    assert.deepEqual(calls, ['complete_many']);
+  }, { concurrency: 2 });
 });
 
 for (const [ending, statement, warnings] of [

@@ -5,9 +5,14 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/tracelog"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -35,16 +40,6 @@ func writesClient(t *testing.T, h *ClientEnv) (*pgqueue.Client, chan outcomeWrit
 	client, err := pgqueue.NewClient(t.Context(), h.DB.Pool(t), pgqueue.Config{Logger: NewLogger(t), Middleware: []pgqueue.Middleware{record}})
 	NoError(t, err)
 	return client, writes
-}
-
-func nextWrite(t *testing.T, writes chan outcomeWrite) (w outcomeWrite) {
-	t.Helper()
-	select {
-	case w = <-writes:
-	case <-time.After(10 * time.Second):
-		t.Fatal("no outcome is written")
-	}
-	return w
 }
 
 func takeTime(err error) func(context.Context, *pgqueue.Task[int]) error {
@@ -116,7 +111,7 @@ func TestL46_WhenOutcomesAreWritten(t *testing.T) {
 					h.Exec(t, "select pgqueue.enqueue('filler', '0', queue => 'fillers') from generate_series(1, 10)")
 				}
 
-				first := nextWrite(t, writes)
+				first := Receive(t, writes, "a write")
 				if at := first.at.Sub(start); at < c.at || at > c.at+3*ms {
 					t.Errorf("the first write was after %s, want %s", at, c.at)
 				} else if c.stopAt == 0 && first.tasks != len(c.tasks) {
@@ -152,12 +147,51 @@ func TestL46_BacklogSharesWrites(t *testing.T) {
 		start, calls := time.Now(), 0
 		defer StartWorker(t, w)()
 		for written := 0; written < tasks; calls++ {
-			written += nextWrite(t, writes).tasks
+			written += Receive(t, writes, "a write").tasks
 		}
 		// Each start may be 2 ms late, as in any worker, so that one claim fills several slots.
 		idle := slots*time.Since(start).Milliseconds() - running.Load()
 		if calls > tasks/2 || idle > 2*started.Load() {
 			t.Errorf("%d writes for %d outcomes, and the slots were idle for %d ms", calls, tasks, idle)
+		}
+	})
+}
+
+// L44, L46: a delayed outcome does not borrow the connection for claims. It would delay the next claim, and the worker would have to open
+// another connection just when the server becomes slow.
+func TestL46_DelayedOutcomesHaveTheirOwnConnection(t *testing.T) {
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		h.Exec(t, "select pgqueue.enqueue('timed', '900', run_after => pgqueue._now() - interval '1 minute') from generate_series(1, 20)")
+		maintainer := h.NewWorker() // so that the other worker has no job that keeps a second connection in use
+		pgqueue.Handle(maintainer, PlainJob, func(context.Context, *pgqueue.Task[Job]) error { return nil })
+		defer StartWorker(t, maintainer)()
+		h.AwaitStatus(t, h.EnqueueJob(t, 0), pgqueue.Successful)
+
+		var polled sync.Map // by process ID
+		borrowed := make(chan bool, 20)
+		config := h.DB.Pool(t).Config()
+		config.ConnConfig.Tracer = &tracelog.TraceLog{LogLevel: tracelog.LogLevelInfo, Logger: tracelog.LoggerFunc(
+			func(_ context.Context, _ tracelog.LogLevel, event string, data map[string]any) {
+				if sql, _ := data["sql"].(string); strings.Contains(sql, "pgqueue.poll(") {
+					polled.Store(data["pid"], true)
+				} else if strings.Contains(sql, "pgqueue.complete_many(") && event != "Prepare" {
+					_, shared := polled.Load(data["pid"])
+					borrowed <- shared
+				}
+			})}
+		pool, err := pgxpool.NewWithConfig(t.Context(), config)
+		NoError(t, err)
+		defer pool.Close()
+		client, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: NewLogger(t)})
+		NoError(t, err)
+		w := pgqueue.NewWorker(client, pgqueue.WorkerConfig{Concurrency: 1, NoListen: true})
+		pgqueue.Handle(w, timedTask, takeTime(nil))
+		defer StartWorker(t, w)()
+		for i := range 18 {
+			if Receive(t, borrowed, "an outcome") {
+				t.Fatalf("outcome %d was written on a connection that has polled", i+1)
+			}
 		}
 	})
 }
