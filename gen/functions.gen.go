@@ -563,6 +563,30 @@ func declarationStateTargets(r *DeclarationState) []any {
 	}
 }
 
+// DuplicateExplanation is a row of pgqueue.duplicate_explanation.
+//
+// Whether the retry of a task would duplicate another; see explain_duplicates.
+type DuplicateExplanation struct {
+	// The task. It is a duplicate if holder_id or newer_id is set.
+	TaskID uuid.UUID
+	// Identifies its active key.
+	KeyHash uuid.UUID
+	// The pending task that holds that key.
+	HolderID *uuid.UUID
+	// The newest of the given tasks with that key, unless it is this one.
+	NewerID *uuid.UUID
+	// Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+	Awaited bool
+}
+
+const duplicateExplanationColumns = "r.task_id, r.key_hash, r.holder_id, r.newer_id, r.awaited"
+
+func duplicateExplanationTargets(r *DuplicateExplanation) []any {
+	return []any{
+		(*[16]byte)(&r.TaskID), (*[16]byte)(&r.KeyHash), nullUUID{&r.HolderID}, nullUUID{&r.NewerID}, &r.Awaited,
+	}
+}
+
 // EditExplanation is a row of pgqueue.edit_explanation.
 //
 // What edit_task would do with a task; see explain_edits.
@@ -3993,6 +4017,28 @@ func ExplainCopies(ctx context.Context, db DB, p ExplainCopiesParams) ([]CopyExp
 	return many(ctx, db, copyExplanationColumns, "pgqueue.explain_copies", &a, copyExplanationTargets)
 }
 
+// ExplainDuplicatesParams are the arguments of pgqueue.explain_duplicates, which [ExplainDuplicates] describes. Nil fields are
+// omitted, so the function's defaults apply.
+type ExplainDuplicatesParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ExplainDuplicates calls pgqueue.explain_duplicates.
+//
+// Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, and tells which a retry would make
+// duplicates: those whose key a pending task holds, and all but the newest of each key. See list_retryable for leaving them
+// out.
+//
+// task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
+func ExplainDuplicates(ctx context.Context, db DB, p ExplainDuplicatesParams) ([]DuplicateExplanation, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, duplicateExplanationColumns, "pgqueue.explain_duplicates", &a, duplicateExplanationTargets)
+}
+
 // ExplainEditsParams are the arguments of pgqueue.explain_edits, which [ExplainEdits] describes. Nil fields are omitted, so the
 // function's defaults apply.
 type ExplainEditsParams struct {
@@ -5363,7 +5409,8 @@ func ListRetention(ctx context.Context, db DB, p ListRetentionParams) ([]Retenti
 type ListRetryableParams struct {
 	TaskIDs []uuid.UUID
 
-	Namespace *string
+	Namespace      *string
+	SkipDuplicates *bool
 }
 
 // ListRetryable calls pgqueue.list_retryable.
@@ -5372,11 +5419,16 @@ type ListRetryableParams struct {
 // leaves out, for example, tasks that have expired, whose failure task has started, or that might wait behind a parent that
 // needs them, so that one of them does not fail a statement that retries many.
 //
+// skip_duplicates: if true, also leave out the tasks whose active key a pending task holds, and all but the newest of each key,
+// with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates. Over several
+// pages of a search, keep the queue paused, so that the tasks of earlier pages still hold their keys.
+//
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListRetryable(ctx context.Context, db DB, p ListRetryableParams) ([]uuid.UUID, error) {
 	var a args
 	a.add("task_ids", "uuid[]", p.TaskIDs)
 	optional(&a, "namespace", "text", p.Namespace)
+	optional(&a, "skip_duplicates", "boolean", p.SkipDuplicates)
 	return many(ctx, db, "r", "pgqueue.list_retryable", &a, value[uuid.UUID])
 }
 

@@ -264,6 +264,20 @@ create table pgqueue.declaration_state ( -- type
 	overridden_by text
 );
 
+-- Whether the retry of a task would duplicate another; see explain_duplicates.
+create table pgqueue.duplicate_explanation ( -- type
+	-- The task. It is a duplicate if holder_id or newer_id is set.
+	task_id uuid not null,
+	-- Identifies its active key.
+	key_hash uuid not null,
+	-- The pending task that holds that key.
+	holder_id uuid,
+	-- The newest of the given tasks with that key, unless it is this one.
+	newer_id uuid,
+	-- Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+	awaited boolean not null
+);
+
 -- What edit_task would do with a task; see explain_edits.
 create table pgqueue.edit_explanation ( -- type
 	-- The task.
@@ -1883,6 +1897,10 @@ create function pgqueue.explain_copies(
 	merge_patch jsonb default null
 ) returns setof pgqueue.copy_explanation;
 
+-- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, and tells which a retry would make duplicates:
+-- those whose key a pending task holds, and all but the newest of each key. See list_retryable for leaving them out.
+create function pgqueue.explain_duplicates(task_ids uuid[], namespace text default null) returns setof pgqueue.duplicate_explanation;
+
 -- Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order, and unknown
 -- IDs are skipped.
 create function pgqueue.explain_edits(
@@ -2260,7 +2278,11 @@ create function pgqueue.list_retention(namespace text default null) returns seto
 -- Returns those of the tasks that retry accepts without further arguments, in the order that they had in their sequences. It leaves out,
 -- for example, tasks that have expired, whose failure task has started, or that might wait behind a parent that needs them, so that one of
 -- them does not fail a statement that retries many.
-create function pgqueue.list_retryable(task_ids uuid[], namespace text default null) returns setof uuid;
+create function pgqueue.list_retryable(
+	task_ids uuid[],
+	namespace text default null,
+	skip_duplicates boolean default null
+) returns setof uuid;
 
 -- Lists a namespace's schedules by name, with the next run time and the result of the last run. namespace: default 'default'.
 create function pgqueue.list_schedules(namespace text default null) returns setof pgqueue.schedule_state;

@@ -361,6 +361,25 @@ type ExportedTask = gen.ExportedTask
 //	}
 type LatestTask = gen.LatestTask
 
+// DuplicateExplanation tells whether the retry of a task would duplicate another, and is returned
+// by [Client.ExplainDuplicates].
+//
+// It is an alias of [gen.DuplicateExplanation]:
+//
+//	struct {
+//		// The task. It is a duplicate if HolderID or NewerID is set.
+//		TaskID uuid.UUID
+//		// Identifies its active key.
+//		KeyHash uuid.UUID
+//		// The pending task that holds that key.
+//		HolderID *uuid.UUID
+//		// The newest of the given tasks with that key, unless it is this one.
+//		NewerID *uuid.UUID
+//		// Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+//		Awaited bool
+//	}
+type DuplicateExplanation = gen.DuplicateExplanation
+
 // CopyLink links a task to a copy of it, and is returned by [Client.Copies].
 //
 // It is an alias of [gen.CopyLink]:

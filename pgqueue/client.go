@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -69,7 +70,8 @@ type Client struct {
 
 	release      *int64
 	declarations *ownDeclarations
-	warned       *sync.Map // see firstWarning
+	warned       *sync.Map     // see firstWarning
+	freshReads   *atomic.Int32 // those in progress
 }
 
 // NewClient creates a client. It returns [ErrStandby] for a standby server, and [ErrSchema] if the schema is missing or older than this
@@ -90,7 +92,7 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 	}
 	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
 	c.release, c.declarations = optional(config.Release), newOwnDeclarations()
-	c.warned, c.strictKeys = new(sync.Map), config.StrictKeys
+	c.warned, c.freshReads, c.strictKeys = new(sync.Map), new(atomic.Int32), config.StrictKeys
 	if c.namespace == "" {
 		c.namespace = "default"
 	}

@@ -1,9 +1,14 @@
 package pgqueue
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/shrink"
@@ -51,6 +56,40 @@ func (c *Client) RetryInOrder(ctx context.Context, id TaskID, options RetryOptio
 			KeepOrderWith:     others,
 		})
 	})
+}
+
+// ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, in order of ID, and tells which a
+// retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
+func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]DuplicateExplanation, error) {
+	explained := map[TaskID]DuplicateExplanation{}
+	for len(ids) > 0 {
+		found, err := callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]DuplicateExplanation, error) {
+			return gen.ExplainDuplicates(ctx, db, gen.ExplainDuplicatesParams{TaskIDs: page, Namespace: &c.namespace})
+		})
+		if err != nil {
+			return nil, err
+		}
+		newest := map[uuid.UUID][]TaskID{}
+		for _, d := range found {
+			if explained[d.TaskID] = d; d.NewerID == nil && !slices.Contains(newest[d.KeyHash], d.TaskID) {
+				newest[d.KeyHash] = append(newest[d.KeyHash], d.TaskID)
+			}
+		}
+		// Each page has its own newest task of a key. Compare those again, side by side.
+		ids = nil
+		for _, rivals := range newest {
+			if len(rivals) > 1 {
+				ids = append(ids, rivals...)
+			}
+		}
+	}
+	all := slices.SortedFunc(maps.Values(explained), func(a, b DuplicateExplanation) int { return bytes.Compare(a.TaskID[:], b.TaskID[:]) })
+	for i := range all {
+		for all[i].NewerID != nil && explained[*all[i].NewerID].NewerID != nil {
+			all[i].NewerID = explained[*all[i].NewerID].NewerID
+		}
+	}
+	return all, nil
 }
 
 // Discard marks a READY, FAILED or LOST task DISCARDED. If the task is in a sequence, the sequence continues without it. Discard also

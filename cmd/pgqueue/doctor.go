@@ -179,6 +179,7 @@ const resourceKey = `('[\w.:*-]+')`
 // Patterns for the SQL that a finding suggests for moving tasks to another queue. findInQueue matches the part that selects the tasks and
 // captures their current queue. changeQueue matches the part that moves them and captures the new queue.
 const (
+	findOfType  = "[^`]* pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"
 	findInQueue = "`select count[^`]* pgqueue.find_tasks\\('{READY}', queue => '" + simpleName + "', "
 	changeQueue = "[^`]* pgqueue.change_tasks\\(f.task_ids, queue => '" + simpleName + "'[^`]*`"
 )
@@ -200,7 +201,8 @@ var remedyCommands = []struct {
 }{
 	{regexp.MustCompile("`select pgqueue.resume_queue\\('" + simpleName + "'[,)][^`]*`"), "resume $1"},
 	{regexp.MustCompile("`select t[^`]* from pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"), "tasks --status $1 --name $2"},
-	{regexp.MustCompile("`select pgqueue.(retry|discard)[^`]* pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"), "$1 --status $2 --name $3"},
+	{regexp.MustCompile("`select pgqueue.retry" + findOfType), "retry --status $1 --name $2 --skip-duplicates"},
+	{regexp.MustCompile("`select pgqueue.discard" + findOfType), "discard --status $1 --name $2"},
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
 	{regexp.MustCompile("`select pgqueue.end_schedule\\(('[^']*'), '[^`]*`"), "schedules $1 --end"},

@@ -197,6 +197,7 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 	}
 	if s.dryRun && s.app.json {
 		s.app.warnOfLoss(s.change)
+		s.app.warnOfDuplicates(plan.Warnings.Duplicates)
 		return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
 	}
 	if err := s.previewAndConfirm(ctx, plan, len(ids), ask); err != nil || s.dryRun {
@@ -247,6 +248,7 @@ func (s *selection) previewAndConfirm(ctx context.Context, plan *bulk.Plan, task
 	} else {
 		s.app.warnOfLoss(s.change)
 	}
+	s.app.warnOfDuplicates(plan.Warnings.Duplicates)
 	s.app.warnOfOutdated(plan.Warnings.Outdated)
 	if s.warn != nil {
 		s.warn(plan.Warnings, tasks)

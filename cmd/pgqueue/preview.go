@@ -52,15 +52,18 @@ func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (in
 	return v.Fit, nil
 }
 
-// printConsequences lists what the action will cause. Without a preview, it only warns of a destination that no worker serves.
+// printConsequences lists what the action will cause. Without a preview, it only warns of a destination that no worker serves, and of
+// the duplicates that --skip-duplicates cannot skip.
 func (s *selection) printConsequences(ctx context.Context, plan *bulk.Plan, preview bool) error {
 	predict := plan.Unserved
 	if preview {
 		predict = plan.Consequences
+	} else if plan.Warnings.Duplicates.Skipped {
+		predict = plan.Doubled
 	}
 	all, err := predict(ctx)
 	for i, c := range all {
-		if c.Kind == bulk.Unserved {
+		if c.Kind == bulk.Unserved || !preview {
 			s.app.note("warning: " + c.String())
 			continue
 		}

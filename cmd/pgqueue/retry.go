@@ -12,14 +12,18 @@ import (
 
 func newRetryCommand(a *app) *cobra.Command {
 	var options pgqueue.RetryOptions
+	var skipDuplicates bool
 	cmd := a.operation("Run FAILED, LOST or DISCARDED tasks again",
 		`Makes each task READY, with at least one more attempt. Without --status, a
 filter selects FAILED and LOST tasks. For tasks in backoff, use pgqueue run-now.
 
-A task runs with its stored payload, even if a newer task has superseded it. If
-a newer task holds its active key, both run. A task that was waiting for others
-keeps its dependencies and its start time. Tasks that were discarded because of
-a retried task wait for it again.
+If a pending task holds a task's active key, both run, as do all selected tasks
+with one key. --skip-duplicates retries only the newest task of each free key.
+The others stay as they are.
+
+A task runs with its stored payload, even if a newer task has superseded it. A
+task that was waiting for others keeps its dependencies and its start time.
+Tasks that were discarded because of a retried task wait for it again.
 
 A retry discards the task's failure task if that has not started. If it has, it
 may have undone the task's work, and the retry needs --ignore-failure-task.
@@ -27,16 +31,29 @@ may have undone the task's work, and the retry needs --ignore-failure-task.
 A task that is past its expiry is retried only with --ignore-expiry.`,
 		operation{
 			name: "retry", done: "RETRIED",
-			action:   func(*cobra.Command, string) (bulk.Action, error) { return bulk.Retry(options), nil },
+			action:   func(*cobra.Command, string) (bulk.Action, error) { return bulk.Retry(options, skipDuplicates), nil },
 			warn:     func(w bulk.Warnings, _ int) { a.warnOfRetry(w, options) },
 			searched: a.noteRetrying,
 		})
 	cmd.Example = examples("retry", pgqueue.Failed)
+	cmd.Flags().BoolVar(&skipDuplicates, "skip-duplicates", false, "skip the tasks that would duplicate another with the same active key")
 	cmd.Flags().BoolVar(&options.IgnoreMembers, "ignore-members", false, "do not wait for the members of a sealed group")
 	cmd.Flags().BoolVar(&options.IgnoreExpiry, "ignore-expiry", false, "remove the expiry, so that a task past it can run")
 	cmd.Flags().BoolVar(&options.StartOver, "start-over", false, "delete saved steps, signals and progress, so that all steps run again")
 	cmd.Flags().BoolVar(&options.IgnoreFailureTask, "ignore-failure-task", false, "retry even if the task's failure task has started")
 	return cmd
+}
+
+// warnOfDuplicates prints a warning if a command would retry tasks beside others with their active keys, or skip one that others wait for.
+func (a *app) warnOfDuplicates(d bulk.Duplicates) {
+	switch {
+	case d.Skipped && d.Awaited > 0:
+		a.note("warning: a sequence, group or parent still waits for " + plural(int64(d.Awaited), "skipped duplicate") +
+			". Discard those, or retry them without --skip-duplicates")
+	case !d.Skipped && d.Count > 0:
+		a.note("warning: " + plural(int64(d.Count), "task") + " would duplicate a pending or newer task with the same active key. " +
+			"To leave those out, use pgqueue retry --skip-duplicates")
+	}
 }
 
 // noteRetrying prints a note if the user gave no --status and the filter matches READY tasks that are waiting for an automatic retry. The

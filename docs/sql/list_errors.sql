@@ -1,5 +1,6 @@
 select error, tasks, last_at, task_names from pgqueue.list_errors(since => now() - interval '1 day');
 
 -- Fix the cause, then retry the tasks. Until next_id is null, repeat with before => next_id.
-select (select count(pgqueue.retry(id)) from pgqueue.list_retryable(f.task_ids) id) as retried, f.next_id
+select (select count(pgqueue.retry(id)) from pgqueue.list_retryable(f.task_ids, skip_duplicates => true) id) as retried,
+	cardinality(f.task_ids) as found, f.next_id
 from pgqueue.find_tasks('{FAILED,LOST}', error => 'connection refused by # port #', max_tasks => 10000, time_limit => '1 minute') f;

@@ -2,5 +2,6 @@ select pgqueue.enqueue('send_mail', max_attempts => 1);
 select pgqueue.fail(id, lease_number, 'connection refused') from pgqueue.claim(pgqueue.open_lease('worker 1'));
 -- example
 -- Until next_id is null, repeat with before => next_id.
-select (select count(pgqueue.retry(id)) from pgqueue.list_retryable(f.task_ids) id) as retried, f.next_id
+select (select count(pgqueue.retry(id)) from pgqueue.list_retryable(f.task_ids, skip_duplicates => true) id) as retried,
+	cardinality(f.task_ids) as found, f.next_id
 from pgqueue.find_tasks('{FAILED,LOST}', max_tasks => 10000, time_limit => '1 minute') f;

@@ -105,6 +105,10 @@ var aliases = []alias{
 		doc: "LatestTask tells how new the payload of a LATEST task is, and is returned by [Client.ExplainLatest].",
 	},
 	{
+		name: "DuplicateExplanation", target: "DuplicateExplanation",
+		doc: "DuplicateExplanation tells whether the retry of a task would duplicate another, and is returned by [Client.ExplainDuplicates].",
+	},
+	{
 		name: "CopyLink", target: "CopyLink",
 		doc: "CopyLink links a task to a copy of it, and is returned by [Client.Copies].",
 	},

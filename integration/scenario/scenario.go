@@ -202,7 +202,8 @@ var arguments = map[string][]string{
 	"count_states":           {``},
 	"list_upcoming":          {`max_tasks => 5`, `future_only => true, max_tasks => 5`},
 	"count_blocked":          {``},
-	"list_retryable":         {`array['{failed}', '{compensated}']::uuid[]`},
+	"list_retryable":         {`array['{failed}', '{compensated}']::uuid[]`, `array['{failed}']::uuid[], skip_duplicates => true`},
+	"explain_duplicates":     {`array['{ready}', '{failed}']::uuid[]`},
 
 	"pending_holder": {`'t', 'held'`},
 	"explain_key":    {`'t', 'held', 'open'`, `'t', 'failed', 'unknown'`},

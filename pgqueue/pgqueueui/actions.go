@@ -56,7 +56,7 @@ var actions = []action{
 	}, {
 		Name: "retry", Label: "Retry", phrase: "Retry %s", Done: "The task was retried.",
 		Description: "Each task becomes READY, with its stored payload and at least one more attempt.",
-		from:        unsuccessful, defaults: unsuccessful, errorsAsResults: true, build: buildRetry,
+		from:        unsuccessful, defaults: unsuccessful, errorsAsResults: true, build: buildRetry, preset: []string{"skip_duplicates"},
 	}, {
 		Name: "change", Label: "Move or change", phrase: "Change %s", Done: "The task was changed.",
 		Description: "Empty fields keep their values. A task that has ended gets the new values for a later retry, but cannot get a start time.",
@@ -161,7 +161,7 @@ func buildRetry(form url.Values) (bulk.Action, error) {
 	return bulk.Retry(pgqueue.RetryOptions{
 		IgnoreMembers: checked(form, "ignore_members"), StartOver: checked(form, "start_over"),
 		IgnoreFailureTask: checked(form, "ignore_failure_task"), IgnoreExpiry: checked(form, "ignore_expiry"),
-	}), nil
+	}, checked(form, "skip_duplicates")), nil
 }
 
 func buildChange(form url.Values) (bulk.Action, error) {

@@ -54,9 +54,9 @@ type bulkProgress struct {
 	Counted, Started, Ended bool
 	// Of the tasks that the action has changed, Waiting counts those that are still blocked, and Paused counts those in a paused queue.
 	Waiting, Paused int
-	// CopiedBefore counts those that had a copy already.
-	CopiedBefore int
-	Spread       time.Duration
+	// CopiedBefore counts those that had a copy already, and Doubled those that were retried beside the holder of their active key.
+	CopiedBefore, Doubled int
+	Spread                time.Duration
 	// Reasons counts the skipped and unchanged tasks by reason.
 	Reasons map[string]int
 	// Rejection is the error of the first task for which the action was rejected. Err says why the whole action stopped.
@@ -342,6 +342,9 @@ func (s *bulkProgress) record(result bulk.Result, explain func(error) string) {
 		}
 		if result.EarlierCopyID != nil {
 			s.CopiedBefore++
+		}
+		if result.KeyHolderID != nil {
+			s.Doubled++
 		}
 		if result.Paused {
 			s.Paused++

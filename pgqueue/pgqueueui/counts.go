@@ -27,10 +27,11 @@ func (c *counts) due(q pgqueue.QueueStat) int64 {
 	return max(q.Ready-c.Blocked[q.Queue], 0) // the two were counted at different moments
 }
 
-// workerLine is a row of the table of workers. Its durations are measured up to the time at which the counts were read.
+// workerLine is a row of the table of workers. Its durations are measured up to At, the time at which it was read.
 type workerLine struct {
 	pgqueue.WorkerSession
 
+	At                 time.Time
 	Up, SinceHeartbeat time.Duration
 	// Self holds what a Go worker reports about itself in its lease's details. It may be empty for workers in other languages.
 	Self struct {
@@ -62,7 +63,7 @@ func countAll(ctx context.Context, client *pgqueue.Client) (*counts, error) {
 	}
 	now := time.Now()
 	for _, w := range sessions {
-		line := workerLine{WorkerSession: w, Up: now.Sub(w.OpenedAt), SinceHeartbeat: now.Sub(w.RenewedAt)}
+		line := workerLine{WorkerSession: w, At: now, Up: now.Sub(w.OpenedAt), SinceHeartbeat: now.Sub(w.RenewedAt)}
 		_ = json.Unmarshal(w.Details, &line.Self) // non-Go workers may report details in another format
 		if w.Tasks != nil {
 			if err := json.Unmarshal(w.Tasks, &line.Longest); err != nil {

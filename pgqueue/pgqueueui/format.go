@@ -45,8 +45,11 @@ func formatDuration(d time.Duration) string {
 
 // age formats the time that has elapsed since the given time. It truncates to whole seconds, because finer units would flicker each time
 // the page refreshes.
-func age(at time.Time) string {
-	d := max(time.Since(at), 0).Truncate(time.Second)
+func age(at time.Time) string { return ageAt(at, time.Now()) }
+
+// ageAt is age as of another time than now.
+func ageAt(at, asOf time.Time) string {
+	d := max(asOf.Sub(at), 0).Truncate(time.Second)
 	if d < time.Minute {
 		return fmt.Sprintf("%ds", d/time.Second)
 	}

@@ -100,9 +100,6 @@ type confirmData struct {
 	Eligible, Ineligible []pgqueue.TaskSummary
 	// Reasons says why each of Ineligible is.
 	Reasons []string
-	// KeyHolder is set only when a single task is retried. It is the ID of the newer task that now holds the retried task's active key, if
-	// any.
-	KeyHolder *pgqueue.TaskID
 }
 
 // dryRun determines which of the tasks an action applies to, without changing them. It is called before the user has entered the action's
@@ -143,15 +140,6 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	d.ByType, d.seen = found.Counts.Table(), s.seenValues(seen)
-	if what.Name == "retry" && len(d.Eligible) == 1 && d.Eligible[0].ActiveKey != nil {
-		keys, err := s.client.ExplainKey(ctx, d.Eligible[0].Name, *d.Eligible[0].ActiveKey, "")
-		if err != nil {
-			return view{}, err
-		}
-		if keys[0].Held {
-			d.KeyHolder = keys[0].TaskID
-		}
-	}
 	if len(d.Eligible) == 0 {
 		return view{template: "confirm", title: what.Label + " would have no effect", data: d}, nil
 	}

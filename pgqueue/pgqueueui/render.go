@@ -68,7 +68,7 @@ func serveAsset(w http.ResponseWriter, r *http.Request) {
 func parseTemplates(hidePayloads bool) map[string]*template.Template {
 	functions := template.FuncMap{
 		"asset":  func(name string) string { return assetsPath + assetsVersion() + "/" + name },
-		"number": number[int64], "size": number[int], "tasks": tasksText, "rate": rate, "formatDuration": formatDuration, "age": age, "ago": ago, "clock": clock, "formatTime": formatTime,
+		"number": number[int64], "size": number[int], "tasks": tasksText, "rate": rate, "formatDuration": formatDuration, "age": age, "ageAt": ageAt, "ago": ago, "clock": clock, "formatTime": formatTime,
 		"state":                  func(key resource.Key) string { return key.State(formatDuration) },
 		"code":                   code,
 		"odd":                    func(n int) bool { return n%2 == 1 },

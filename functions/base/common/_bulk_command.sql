@@ -13,7 +13,8 @@ as $$
 select format(
 	case p_function
 		when 'list' then '`select t.id, t.last_error, f.next_id from %2$s f, pgqueue.list_tasks(f.task_ids, %1$L) t'
-		when 'retry' then '`select pgqueue.retry(i, %1$L), f.next_id from %2$s f, pgqueue.list_retryable(f.task_ids, %1$L) i order by 1'
+		when 'retry' then '`select pgqueue.retry(i, %1$L), f.next_id from %2$s f, '
+			'pgqueue.list_retryable(f.task_ids, %1$L, skip_duplicates => true) i order by 1'
 		when 'discard' then '`select pgqueue.discard_many(f.task_ids, namespace => %1$L), f.next_id from %2$s f'
 	end || ' /* until next_id is null, repeat with before => next_id. If there is no row, select next_id from the search alone */`',
 	p_namespace,

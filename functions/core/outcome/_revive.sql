@@ -80,6 +80,10 @@ begin
 		return null;
 	elsif not v_retried.holds_key then
 		perform pgqueue._join_key(p_namespace, v_lock_key, v_retried.key_holder_id, p_task_id);
+		if p_cause = 'MEMBER RETRIED' then -- the result of retry names only the holder of the member's key
+			raise warning 'task % is revived with its member, in addition to task %, which holds its active key',
+				p_task_id, v_retried.key_holder_id;
+		end if;
 	end if;
 
 	if v_member is not null then

@@ -32,8 +32,8 @@ func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }
 
-// Retry runs unsuccessful tasks again.
-func Retry(options pgqueue.RetryOptions) Action {
+// Retry runs unsuccessful tasks again. With skipDuplicates, it leaves those alone that [Duplicates] counts.
+func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
 	from := statuses(pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 	return Action{From: from, Default: statuses(pgqueue.Failed, pgqueue.Lost), effect: revives, plan: func(ctx context.Context, p *Plan) error {
 		plan, err := retry.Prepare(ctx, p.client, p.ids, options)
@@ -43,17 +43,34 @@ func Retry(options pgqueue.RetryOptions) Action {
 		p.ignoresMembers = options.IgnoreMembers
 		p.Warnings = Warnings{
 			Superseded: plan.Superseded, Dependent: plan.Dependent, Compensated: plan.Compensated, Withdrawn: plan.Withdrawn, Expired: plan.Expired,
+			Duplicates: Duplicates{Skipped: skipDuplicates && !p.action.Provisional},
 		}
+		skipped := func(id pgqueue.TaskID) string {
+			if !p.Warnings.Duplicates.Skipped {
+				return ""
+			}
+			return duplicateReason(p.keyed[id])
+		}
+		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || skipped(id) != "" }
 		p.refusal = func(_ context.Context, t pgqueue.TaskSummary) (string, error) {
-			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, p.refused)), nil
+			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), skipped(t.ID)), nil
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
+			if skipDuplicates {
+				if reason, err := p.duplicateNow(ctx, id); reason != "" || err != nil {
+					return Result{Outcome: Skipped, Reason: reason}, err
+				}
+			}
 			r, err := plan.Do(ctx, id, p.reviving.Peers)
+			if r.HoldsKey == nil { // the retry of its member has revived it
+				r.KeyHolderID = p.keyed[id].HolderID
+			}
 			return Result{
 				Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor, SupersededBy: r.SupersededBy,
 			}, err
 		})
-		return nil
+		// A task that will be rejected must not displace an older one with its key.
+		return p.readDuplicates(ctx, slices.DeleteFunc(slices.Clone(p.ids), plan.Rejects))
 	}}
 }
 

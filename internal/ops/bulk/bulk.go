@@ -30,6 +30,8 @@ type Action struct {
 	awaited     string
 	effect      effect
 	destination Destination
+	// resumable means that an argument gives the action the effect resumes.
+	resumable bool
 	// edit is set by Edit and Copy, whose calls have the database check Options.Seen.
 	edit *pgqueue.PayloadEdit
 	// check validates the action's arguments. It is optional.
@@ -71,6 +73,8 @@ type Warnings struct {
 	Superseded, Dependent, Compensated, Withdrawn, Expired int
 	// Outdated counts the LATEST tasks whose payload the action would run although a newer task has had their key.
 	Outdated int
+	// Duplicates is set by the actions that retry tasks.
+	Duplicates Duplicates
 	// FailureTasks counts the failure tasks (see TaskOptions.OnFailure) that the action would cancel or discard.
 	FailureTasks int
 	// Dropped is set by Copy, and lists what the originals have and the copies would lack; see [Dropped].
@@ -97,6 +101,8 @@ type Plan struct {
 	cancels, ignoresMembers bool
 	// resumesHalting makes resume retry a DISCARDED task that halts its sequence.
 	resumesHalting bool
+	// keyed has the tasks with an active key that the action would retry.
+	keyed map[pgqueue.TaskID]pgqueue.DuplicateExplanation
 	// postponed has the results of the edits whose retry is still to come; see changeWaiting.
 	postponed sync.Map
 	// play adds the refusals that depend on the action's arguments to a rehearsal. It is optional.
@@ -122,6 +128,11 @@ func Prepare(ctx context.Context, c *pgqueue.Client, a Action, ids []pgqueue.Tas
 	}
 	if err := a.plan(ctx, p); err != nil {
 		return nil, err
+	}
+	if a.effect == resumes || a.Provisional && a.resumable {
+		if err := p.readResumedDuplicates(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if a.effect == revives || a.effect == resumes {
 		latest, err := readLatest(ctx, c, p.ids)

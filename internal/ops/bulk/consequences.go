@@ -21,6 +21,7 @@ type Kind int
 const (
 	Start       Kind = iota // other tasks lose their last wait for a task; a delay, pause or limit still applies
 	RunAgain                // other tasks are revived with a member
+	Doubled                 // some of those have the active key of another task
 	Discarded               // other tasks needed an ended member, or are the failure tasks of retried ones
 	Halt                    // some of those halt their sequences
 	ParentWoken             // parents stop waiting for their children
@@ -34,8 +35,12 @@ const (
 
 // phrases has the singular and the plural sentence of each kind, after the count.
 var phrases = map[Kind][2]string{
-	Start:       {"other task will stop waiting and can start", "other tasks will stop waiting and can start"},
-	RunAgain:    {"discarded dependent task will run again", "discarded dependent tasks will run again"},
+	Start:    {"other task will stop waiting and can start", "other tasks will stop waiting and can start"},
+	RunAgain: {"discarded dependent task will run again", "discarded dependent tasks will run again"},
+	Doubled: {
+		"dependent task will be revived with its member, and duplicate another task with its active key",
+		"dependent tasks will be revived with their members, and duplicate other tasks with their active keys",
+	},
 	Discarded:   {"other task will be discarded", "other tasks will be discarded"},
 	Halt:        {"of those will halt its sequence", "of those will halt their sequences"},
 	ParentWoken: {"parent will resume and see a discarded child", "parents will resume and see a discarded child"},
@@ -227,6 +232,9 @@ func (p *Plan) predictRevivals(ctx context.Context, f *forecast, graph *waitgrap
 	}
 	dependents := waitgraph.RevivedWith(retried, revivable)
 	f.addAll(RunAgain, dependents)
+	if err := p.predictDoubled(ctx, f, dependents); err != nil {
+		return err
+	}
 	revived := slices.Concat(retried, dependents)
 	if p.ignoresMembers {
 		f.addAll(Stuck, waitgraph.Stuck(dependents, revived))

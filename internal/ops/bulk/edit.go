@@ -30,7 +30,7 @@ func Edit(edit pgqueue.PayloadEdit, retry bool) Action {
 			return explained[0].Refusal, err
 		})
 	}
-	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), edit: &edit, check: check, plan: plan}
+	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), resumable: true, edit: &edit, check: check, plan: plan}
 }
 
 const samePayloadReason = "it already has this payload"

@@ -39,7 +39,7 @@ type Result struct {
 	// Paused and RunAfter are set by RunNow; see pgqueue.RunNowResult.
 	Paused   bool
 	RunAfter *time.Time
-	// KeyHolderID, SupersededBy and WaitingTasks are set by Retry; see retry.Result.
+	// KeyHolderID, SupersededBy and WaitingTasks are set by Retry; see retry.Result. KeyHolderID is also set with Resumed.
 	KeyHolderID, SupersededBy *pgqueue.TaskID
 	WaitingTasks              int64
 	// CopyID is the task that Copy enqueued, or the existing task that already holds the copy's key.

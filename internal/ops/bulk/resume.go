@@ -43,8 +43,9 @@ func (p *Plan) resume(ctx context.Context, id pgqueue.TaskID, r Result, done str
 	}
 	switch reason := waits.Parse(t.WaitsFor); {
 	case failed:
-		_, err = c.RetryInOrder(ctx, id, pgqueue.RetryOptions{}, p.reviving.Peers(id))
-		r.Resumed = err == nil
+		var retried pgqueue.Retried
+		retried, err = c.RetryInOrder(ctx, id, pgqueue.RetryOptions{}, p.reviving.Peers(id))
+		r.Resumed, r.KeyHolderID = err == nil, retried.KeyHolderID
 	case t.Status == pgqueue.Ready && t.Attempt > 0 && reason.Kind != waits.Sleep && !reason.HasTimeout():
 		var due int
 		due, err = c.RunNow(ctx, []pgqueue.TaskID{id}, pgqueue.RunNowOptions{})

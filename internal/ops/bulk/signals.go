@@ -30,7 +30,7 @@ func Signal(name string, value json.RawMessage, options SignalOptions) Action {
 	if options.Replace {
 		a, send = Action{From: idleStatuses(), Default: failingStates()}, options.replaceSignal
 	}
-	a.effect = resumesIf(options.Retry)
+	a.effect, a.resumable = resumesIf(options.Retry), true
 	a.plan = func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			r, err := send(ctx, p.client, pgqueue.Signal{Name: name, Value: value, TaskID: id})
@@ -109,7 +109,7 @@ func DeleteStep(name string, retry bool) Action {
 }
 
 func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, context.Context, pgqueue.TaskID, string) (bool, error)) Action {
-	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), plan: func(_ context.Context, p *Plan) error {
+	plan := func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			switch deleted, err := remove(p.client, ctx, id, name); {
 			case err != nil:
@@ -122,5 +122,6 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 			return Result{}, nil
 		})
 		return nil
-	}}
+	}
+	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), resumable: true, plan: plan}
 }

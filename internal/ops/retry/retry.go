@@ -55,6 +55,9 @@ func (p *Plan) Refusal(id pgqueue.TaskID, refused func(pgqueue.TaskID) bool) str
 	return p.rejected[id]
 }
 
+// Rejects reports whether the database is expected to reject the task's retry, whatever the other retries do.
+func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] != "" }
+
 // Prepare reads the tasks and returns a plan for retrying them. It changes nothing in the database.
 func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, options pgqueue.RetryOptions) (*Plan, error) {
 	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*pgqueue.TaskExplanation{}, rejected: map[pgqueue.TaskID]string{}}

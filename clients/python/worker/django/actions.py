@@ -28,13 +28,11 @@ DEPENDENTS = """select * from pgqueue.list_waits(%s::text[]::uuid[], dependents 
     namespace => %s::text)"""
 MEMBERS = """select * from pgqueue.list_waits(%s::text[]::uuid[], max_neighbors => %s::integer, namespace => %s::text)
     where kind = 'member'"""
-SUCCESSORS = f"""{GIVEN} select t.id,
-    (select e.superseded_by from pgqueue.explain_task(t.id, t.namespace) e limit 1) as superseded_by,
-    array(select c.copy_id from pgqueue.list_copies(t.id, t.namespace) c where c.copy_id <> t.id) as copies,
-    (select h.task_id from {{holder}} h where t.active_key is not null) as key_holder
-    from g, unnest(g.ids) i, lateral (select * from pgqueue.get_task(i, g.namespace) limit 1) t"""
-PENDING_HOLDER = "pgqueue.pending_holder(t.name, t.active_key, t.namespace)"
-EXPLAINED_HOLDER = "(select * from pgqueue.explain_key(t.name, t.active_key, namespace => t.namespace) where held)"
+SUCCESSORS = f"""{GIVEN} select i as id,
+    (select e.superseded_by from pgqueue.explain_task(i, g.namespace) e limit 1) as superseded_by,
+    array(select c.copy_id from pgqueue.list_copies(i, g.namespace) c where c.copy_id <> i) as copies
+    from g, unnest(g.ids) i"""
+KEYED = "select task_id, key_hash, holder_id from pgqueue.explain_duplicates(%s::text[]::uuid[], %s::text)"
 OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
     where newer_id is not null"""
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
@@ -197,16 +195,15 @@ class Retry(Action):
 
     @cached_property
     def _successors(self) -> dict[str, Row]:
-        return {row["id"]: row for row in self._read_successors(self.accepted)}
+        return {row["id"]: row for row in self._read(SUCCESSORS, self.accepted)}
 
-    def _read_successors(self, task_ids: list[str]) -> list[Row]:
-        """pending_holder rejects a key that could name two tasks. explain_key accepts it, but is slow for free keys."""
-        try:
-            return self._read(SUCCESSORS.format(holder=PENDING_HOLDER), task_ids)
-        except Refused:
-            if half := len(task_ids) // 2:
-                return self._read_successors(task_ids[:half]) + self._read_successors(task_ids[half:])
-            return self._read(SUCCESSORS.format(holder=EXPLAINED_HOLDER), task_ids)
+    @cached_property
+    def _keyed(self) -> dict[str, Row]:
+        return {row["task_id"]: row for row in self._read(KEYED, self.accepted)}
+
+    @cached_property
+    def _key_counts(self) -> Counter[str]:
+        return Counter(row["key_hash"] for row in self._keyed.values())
 
     @cached_property
     def _newer(self) -> dict[str, str]:
@@ -218,8 +215,11 @@ class Retry(Action):
                 yield f"The newer task {newer} has replaced it. A retry runs the old arguments."
             if copies := [copy for copy in found["copies"] if copy != newer]:
                 yield f"It was copied to {', '.join(copies)}, so its work may be done twice."
-            if found["key_holder"]:
-                yield same_key(found["key_holder"])
+            keyed = self._keyed.get(task["task_id"])
+            if keyed and self._key_counts[keyed["key_hash"]] > 1:
+                yield "Another selected task has the same unique key, and both will run."
+            if keyed and keyed["holder_id"]:
+                yield same_key(keyed["holder_id"])
             elif not newer and (latest := self._newer.get(task["task_id"])):
                 yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
         if task["failure_task_status"] == "READY":

@@ -1,0 +1,109 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/pgqueue/pgqueue/internal/ops/waitgraph"
+	"github.com/pgqueue/pgqueue/pgqueue"
+)
+
+// Duplicates describes the selected tasks whose retry would duplicate another task; see [pgqueue.Client.ExplainDuplicates].
+type Duplicates struct {
+	// Count is their number. Awaited is the number of those that a sequence, group or parent waits for.
+	Count, Awaited int
+	// Skipped means that the action leaves them as they are.
+	Skipped bool
+	// Holder is the pending task that holds the key of one of them, if any does.
+	Holder *pgqueue.TaskID
+}
+
+// duplicateReason returns why a task is a duplicate, or "" if it is not.
+func duplicateReason(d pgqueue.DuplicateExplanation) string {
+	var reason string
+	switch {
+	case d.HolderID != nil:
+		reason = "a pending task holds its active key"
+	case d.NewerID != nil:
+		reason = "a newer selected task has its active key"
+	default:
+		return ""
+	}
+	if d.Awaited {
+		reason += "; a sequence, group or parent still waits for it"
+	}
+	return reason
+}
+
+// readDuplicates sets Plan.keyed and Warnings.Duplicates, for an action that retries these tasks.
+func (p *Plan) readDuplicates(ctx context.Context, ids []pgqueue.TaskID) error {
+	found, err := p.client.ExplainDuplicates(ctx, ids)
+	p.keyed = make(map[pgqueue.TaskID]pgqueue.DuplicateExplanation, len(found))
+	w := &p.Warnings.Duplicates
+	for _, d := range found {
+		if p.keyed[d.TaskID] = d; duplicateReason(d) == "" {
+			continue
+		}
+		if w.Count++; d.Awaited {
+			w.Awaited++
+		}
+		if d.HolderID != nil {
+			w.Holder = d.HolderID
+		}
+	}
+	return err
+}
+
+// readResumedDuplicates is readDuplicates for an action that resumes tasks, which leaves most DISCARDED ones alone.
+func (p *Plan) readResumedDuplicates(ctx context.Context) error {
+	var retried []pgqueue.TaskID
+	for page := range slices.Chunk(p.ids, summaryPageSize) {
+		tasks, err := p.client.WaitNodes(ctx, page)
+		if err != nil {
+			return err
+		}
+		for _, t := range tasks {
+			if t.Status == pgqueue.Failed || t.Status == pgqueue.Lost || t.Status == pgqueue.Discarded && p.resumesHalting && t.InSequence {
+				retried = append(retried, t.TaskID)
+			}
+		}
+	}
+	return p.readDuplicates(ctx, retried)
+}
+
+// duplicateNow returns why a task that is about to be retried is a duplicate, or "". The application may have enqueued its key since the
+// plan was made. A duplicate of the plan stays one even if the other task has finished by now, because that has done the work.
+func (p *Plan) duplicateNow(ctx context.Context, id pgqueue.TaskID) (string, error) {
+	planned, keyed := p.keyed[id]
+	if !keyed {
+		return "", nil
+	}
+	now, err := p.client.ExplainDuplicates(ctx, []pgqueue.TaskID{id})
+	if len(now) == 0 {
+		return "", err // it has been revived, for example with its member
+	}
+	return cmp.Or(duplicateReason(planned), duplicateReason(now[0])), nil
+}
+
+// Doubled returns the consequence of that kind, if there is one. Skipping duplicates does not prevent it.
+func (p *Plan) Doubled(ctx context.Context) ([]Consequence, error) {
+	all, err := p.forecast(ctx, p.predictWaits)
+	return slices.DeleteFunc(all, func(c Consequence) bool { return c.Kind != Doubled }), err
+}
+
+// predictDoubled finds the dependent tasks that would be revived beside another task with their key.
+func (p *Plan) predictDoubled(ctx context.Context, f *forecast, dependents []*waitgraph.Node) error {
+	names := map[pgqueue.TaskID]string{}
+	for _, n := range dependents {
+		names[n.TaskID] = n.Name
+	}
+	found, err := p.client.ExplainDuplicates(ctx, slices.Collect(maps.Keys(names)))
+	for _, d := range found {
+		if duplicateReason(d) != "" {
+			f.add(Doubled, d.TaskID, names[d.TaskID])
+		}
+	}
+	return err
+}
