@@ -26,7 +26,7 @@ var taskChanges = []struct {
 }{
 	{"run", change{"delayed", nil, "run_now", "t.run_after <= now()"}},
 	{"retry", change{"failed", nil, "retry", "t.status = 'READY' and t.expires_at is not null and " + stepCount + "'charge') = 1"}},
-	{"retry", change{"failed", map[string]string{"start_over": "true", "ignore_expiry": "true"}, "retry",
+	{"retry", change{"failed", map[string]string{"start_over": "true", "ignore_expiry": "true", "skip_duplicates": "false"}, "retry",
 		"t.status = 'READY' and t.expires_at is null and " + stepCount + "'charge') = 0"}},
 	{"retry", change{"compensated", map[string]string{"ignore_members": "true", "ignore_failure_task": "true"}, "retry", "t.status = 'READY' and t.waits_for is null"}},
 	{"change", change{"ready", map[string]string{"new_queue": "mail", "priority": "7", "start": "2h", "max_attempts": "3"}, "change_tasks",

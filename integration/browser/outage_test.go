@@ -62,6 +62,24 @@ func TestBrowser_Outage(t *testing.T) {
 	s.checkConsoleEmpty()
 }
 
+// Q56: submitted as it is, the form for a retry leaves one pending task for each key.
+func TestBrowser_RetrySkipsDuplicates(t *testing.T) {
+	const (
+		send = "select pgqueue.enqueue('mail', active_key => n::text, max_attempts => 1) from generate_series(1, 600) n;"
+		fail = send + "select pgqueue.fail(id, lease_number, 'refused') from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 600);"
+	)
+	for _, c := range []struct{ outage, duplicates, changed string }{{fail + send, "600", "0"}, {fail + fail + fail, "1,200", "600"}} {
+		s := newSite(t, pgqueueui.Options{AllowWrite: true})
+		s.exec(c.outage)
+		s.open("/sweeps?do=retry&status=FAILED")
+		s.shows("A retry of " + c.duplicates + " tasks would duplicate")
+		s.click(".sure")
+		s.shows("Done: " + c.changed + " changed, " + c.duplicates + " skipped")
+		s.wantTrue("one task per key", "select (count(*), count(distinct active_key)) = (600, 600) from pgqueue.task where status = 'READY'")
+		s.checkConsoleEmpty()
+	}
+}
+
 // Every page fits both a phone and a desktop screen when the database has failed, stuck and paused tasks, as in an outage. HTML tags in
 // names and error messages are shown as text, and control characters are not shown.
 func TestBrowser_OutagePages(t *testing.T) {

@@ -48,6 +48,21 @@ var repairs = []Mutation{
 		Tests: "TestQ52_CorrectionWinsInEveryRound",
 	},
 	{
+		Name:  "bulk retry beside the holder",
+		Edits: []Edit{{"list_retryable", "d.holder_id is not null or ", ""}},
+		Tests: "TestQ56_SkipsDuplicates",
+	},
+	{
+		Name:  "bulk retry of the oldest task of a key",
+		Edits: []Edit{{"_explain_duplicates", "t.payload_time desc, t.id desc", "t.payload_time, t.id"}},
+		Tests: "TestQ56_SkipsDuplicates",
+	},
+	{
+		Name:  "awaited duplicate skipped silently",
+		Edits: []Edit{{"_explain_duplicates", "e.kind in ('member', 'child')", "e.kind = 'member'"}},
+		Tests: "TestQ56_WarnsOfAwaitedDuplicates",
+	},
+	{
 		Name:  "claims ignore pauses",
 		Edits: []Edit{{"_on_claimed", "if c.screened and cardinality(c.tasks) > 0 then", "if false then"}},
 		Tests: "TestQ15_",

@@ -52,6 +52,19 @@ func TestFormats(t *testing.T) {
 	}
 }
 
+// A task may have ended since the workers were read, so its age is that of the reading.
+func TestWorkersPageShowsAgesAsRead(t *testing.T) {
+	line := workerLine{At: time.Date(2020, 1, 1, 0, 0, 7, 0, time.UTC)}
+	if err := json.Unmarshal([]byte(`[{"name": "quick", "started_at": "2020-01-01T00:00:00Z"}]`), &line.Longest); err != nil {
+		t.Fatal(err)
+	}
+	var page strings.Builder
+	data := layoutData{Data: map[string]any{"Counted": &counts{Workers: []workerLine{line}}}}
+	if err := templates[false]()["workers"].ExecuteTemplate(&page, "main", data); err != nil || !strings.Contains(page.String(), "<small>7s<") {
+		t.Errorf("%v: %s", err, &page)
+	}
+}
+
 func TestArrange(t *testing.T) {
 	at := time.Date(2030, 1, 31, 12, 0, 30, 0, time.UTC)
 	queue, name := "busy", "send"

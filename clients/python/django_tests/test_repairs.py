@@ -86,6 +86,11 @@ class Previews(AdminCase):
         self.assertIn("Read the warnings about 5 tasks", text(page))
         self.assertIn("6 tasks retried", text(self.confirm(page)))
 
+    def test_retry_warns_of_a_key_that_selected_tasks_share(self) -> None:
+        ids = [end(enqueue(active_key="k")), end(enqueue(active_key="k"))]
+        self.assertNotIn("arning", text(self.act("retry", ids[1])))
+        self.assert_announced("retry", ids, "Another selected task has the same unique key")
+
     def test_an_ambiguous_key_stops_no_retry(self) -> None:
         sql("select pgqueue.declare_task('job', active_key_template => '{$.a}-{$.b}')")
         payload = {"a": "x", "b": "y-z"}

@@ -1,0 +1,115 @@
+//go:build unix
+
+package documents_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
+
+// section returns the visible sql and sh blocks under a page's heading.
+func section(t *testing.T, page, heading string) (blocks []block) {
+	t.Helper()
+	before, rest, _ := strings.Cut(read(t, page), "\n## "+heading+"\n")
+	text, _, _ := strings.Cut(rest, "\n## ")
+	first := strings.Count(before, "\n")
+	for _, b := range readDocument(t, page).blocks {
+		if b.isRunnable() && b.line > first && strings.Contains(text, "```"+b.language+"\n"+b.text) {
+			blocks = append(blocks, b)
+		}
+	}
+	if len(blocks) == 0 {
+		t.Fatalf("%s has no commands under %q", page, heading)
+	}
+	return blocks
+}
+
+// failAll returns SQL that fails all due tasks.
+func failAll(message string) string {
+	return "select count(pgqueue.fail(id, lease_number, '" + message + "', retry_after => '1 hour')) " +
+		"from pgqueue.claim(pgqueue.open_lease('w', '1 hour'), '{*}', 1000);"
+}
+
+// enqueueKeys returns SQL that enqueues a task for each number n from 1 to count.
+func enqueueKeys(arguments, count string) string {
+	return "select count(pgqueue.enqueue_unique(" + arguments + ", max_attempts => 1)) from generate_series(1, " + count + ") n;"
+}
+
+// Each recipe of both runbooks runs beside held keys, and beside failures of another queue and type with the same errors.
+func TestQ56_Runbooks(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	const (
+		pending   = countTasks + " where status = 'READY' and queue <> 'billing'"
+		unrelated = "select md5(string_agg(t::text, '' order by id)) from pgqueue.task_view t where queue = 'billing'"
+		euro      = "jsonb_build_object('order', n, 'currency', 'euro')"
+	)
+	bystanders := enqueueKeys("'charge', "+euro+", queue => 'billing'", "5") + failAll("connection refused, unknown currency, decode signal")
+	mail := enqueueKeys("'send_mail', queue => 'mail', active_key => n::text", "600")
+	refused := mail + failAll("connection refused")
+	explicit := enqueueKeys("'convert', "+euro+", queue => 'prices', active_key => n::text", "20")
+	derived := enqueueKeys("'convert', "+euro+", queue => 'prices'", "30")
+	events := "'apply_event', queue => 'events', active_key => n::text"
+	orders := enqueueKeys("'order', queue => 'orders', active_key => n::text", "20")
+	wrongSignal := orders + "select count(pgqueue.send_signal('paid', '1', task_name => 'order', active_key => n::text)) from generate_series(1, 20) n;"
+	for name, c := range map[string]struct {
+		heading, incident, condition string
+		want                         int
+		// only, if set, selects the section's blocks that contain it.
+		only string
+	}{
+		"held keys":         {heading: "Handle an outage", incident: refused + mail, want: 600},
+		"three generations": {heading: "Handle an outage", incident: refused + refused + refused, want: 600},
+		"bad payloads": {
+			heading: "Bad payload", incident: explicit + derived + failAll("unknown currency") + explicit +
+				enqueueKeys("'convert', "+euro+", queue => 'prices'", "10") + enqueueKeys("'convert', "+euro+" || '{\"new\": 1}', queue => 'prices'", "5"),
+			condition: " and payload ->> 'currency' = 'EUR'", want: 55,
+		},
+		"halts": {
+			heading: "Halted sequences", want: 20,
+			incident: enqueueKeys(events+", sequence_key => 'customer:' || n", "20") + failAll("HTTP 503") + enqueueKeys(events, "10"),
+		},
+		"wrong signal": {heading: "Missing or wrong signal", only: "decode signal", incident: wrongSignal + failAll("decode signal") + orders, want: 20},
+	} {
+		for _, page := range []string{"docs/operate/runbook.md", "docs/operate/runbook-sql.md"} {
+			t.Run(name+"/"+page, func(t *testing.T) {
+				t.Parallel()
+				r := reader{page: page, db: pgtest.New(t), toldToSetURL: true}
+				defer r.closeTerminals()
+				conn := r.db.Conn(t)
+				execute(t, conn, bystanders+c.incident)
+				before := value[string](t, conn, unrelated)
+				for _, b := range slices.DeleteFunc(section(t, page, c.heading), func(b block) bool { return !strings.Contains(b.text, c.only) }) {
+					r.do(t, b)
+				}
+				if all, right := value[int](t, conn, pending), value[int](t, conn, pending+c.condition); all != c.want || right != c.want {
+					t.Errorf("%d tasks are pending and %d of them right, want %d", all, right, c.want)
+				}
+				if value[string](t, conn, unrelated) != before {
+					t.Error("unrelated tasks have changed")
+				}
+			})
+		}
+	}
+}
+
+// The page says that its statements need grant_admin, which gives no access to the views.
+func TestRunbookAsNamespaceAdmin(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	const page = "docs/operate/runbook-sql.md"
+	r := reader{page: page, db: pgtest.New(t, pgtest.Private())}
+	defer r.closeTerminals()
+	blocks := slices.DeleteFunc(readDocument(t, page).blocks, func(b block) bool { return !b.isRunnable() })
+	admin := block{language: "sql", text: "create role runbook_admin;\nselect pgqueue.grant_admin('runbook_admin', 'default');\nset session authorization runbook_admin;\n"}
+	for _, b := range slices.Insert(blocks, 1, admin) { // the first block creates the incidents
+		r.do(t, b)
+	}
+	if n := value[int](t, r.db.Conn(t), countTasks+" where name = 'newsletter' and status = 'DISCARDED'"); n != 600 {
+		t.Errorf("the last recipe discarded %d tasks, want 600", n)
+	}
+}
