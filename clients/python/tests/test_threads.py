@@ -9,12 +9,14 @@ from contextlib import asynccontextmanager, closing, contextmanager, suppress
 from contextvars import Context
 from functools import partial
 from itertools import product
+from time import monotonic
 from unittest.mock import Mock, patch
 
 from asgiref.sync import SyncToAsync, sync_to_async
 from django.db import DataError, OperationalError, connections, transaction
 from psycopg import Connection
 from psycopg.sql import SQL
+from psycopg_pool import PoolTimeout
 
 import leftovers
 import worker as pgqueue
@@ -22,8 +24,9 @@ from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
 from worker.patches import pool_overflow
 from worker.patches.django_reuse import blocks_others
+from worker.patches.executors import wrap_orm_executor
 from worker.shared_threads import EXECUTOR_SIZE
-from worker.statements import Statements
+from worker.statements import MAX_DEFERRED, STRING_OR_COMMENT, Statements
 
 WAITING = "select count(*) from pg_locks where locktype = 'advisory' and objid = %s and not granted"
 
@@ -115,6 +118,21 @@ class Threads(Queue):
         connections["pooled"].close_pool()
         self.eventually(lambda: not self.alive(pids))
 
+    def test_a_burst_leaves_a_limited_number_of_sessions(self):
+        async def main():
+            pid = await sync_to_async(fetch)()
+            together.wait(PATIENCE)
+            return pid
+
+        def handler(_):
+            return asyncio.run(main())
+
+        together = threading.Barrier(2)
+        with patch("worker.shared_threads.MAX_HELD", 1), self.working(handler):
+            pids = {self.result(task_id) for task_id in [self.enqueue("handler") for _ in range(2)]}
+            self.assertEqual(len(pids), 2)
+            self.eventually(lambda: self.alive(pids) == 1)
+
     def test_the_applications_loop_keeps_its_own_connections(self):
         async def handler(_):
             return await asyncio.to_thread(fetch)
@@ -150,9 +168,26 @@ class Threads(Queue):
 
         key, unlocked = self.value("select pg_backend_pid()"), []
         unlock = f"select pg_advisory_unlock_shared({key})"
+        fresh = self.enterContext(ThreadPoolExecutor(1))  # as in a process that has run no task yet
+        self.enterContext(patch.object(SyncToAsync, "single_thread_executor", fresh))
+        wrap_orm_executor.cache_clear()
+        self.addCleanup(wrap_orm_executor.cache_clear)
         with patch("worker.shared_threads.MAX_HELD", 1), self.working(handler, lifespan=lifespan):
             self.assertEqual(self.run_task("handler"), [False, False])
         self.assertEqual(unlocked, [True, True])
+
+    def test_the_lifespan_replaces_its_dead_sessions_without_a_pool(self):
+        @asynccontextmanager
+        async def lifespan():
+            for route in leftovers.to_thread, leftovers.orm_thread:
+                self.value("select pg_terminate_backend(%s, %s)", await route(fetch), PATIENCE * 1000)
+                results.append(await route(partial(fetch, "select 1")))
+            yield
+
+        results = []
+        with self.working(print, lifespan=lifespan):
+            self.eventually(lambda: results)
+        self.assertEqual(results, [1, 1])
 
     def test_only_the_connections_that_an_initializer_has_opened_stay_with_their_thread(self):
         @asynccontextmanager
@@ -187,6 +222,121 @@ class Threads(Queue):
         with self.working(direct, coroutine, plain):
             expected = self.run_task("direct")
             self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], [expected] * 2)
+
+    def test_a_pool_that_another_call_is_using_stays_a_limit(self):
+        async def overlap(lock_through):
+            def slow():
+                with closing(connections["pooled"]):
+                    fetch(alias="pooled")
+                    fetch(f"select pg_advisory_xact_lock({key})", lock_through)
+
+            def has_asked_again():
+                return pool.get_stats().get("requests_num", 0) > 2
+
+            self.value("select pg_advisory_lock(%s)", key)
+            first = asyncio.create_task(asyncio.to_thread(slow))
+            await in_thread(lambda: self.eventually(lambda: self.value(WAITING, key)))
+            pool.pop_stats()
+            second = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
+            await in_thread(lambda: self.eventually(lambda: second.done() or has_asked_again()))
+            has_waited = not second.done()
+            self.value("select pg_advisory_unlock(%s)", key)
+            await asyncio.gather(first, second)
+            return has_waited
+
+        async def coroutine(_):
+            return await overlap("default")  # the pool's connection is idle, as during an HTTP call
+
+        def plain(_):
+            return asyncio.run(overlap("pooled"))
+
+        key, pool = self.value("select pg_backend_pid()"), connections["pooled"].pool
+        pool.open(wait=True)
+        for handler in coroutine, plain:
+            with self.subTest(handler.__name__), patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
+                self.assertTrue(self.run_task(handler.__name__))
+
+    def test_a_pool_whose_connection_has_just_come_back_stays_a_limit(self):
+        def getconn(timeout=None):
+            if timeout and not passed_over:  # the connection goes to a thread that has waited longer
+                pool.putconn(original())
+                passed_over.append(True)
+                raise PoolTimeout
+            return original(timeout)
+
+        def direct(_):
+            return fetch(alias="pooled")
+
+        async def coroutine(_):
+            return await asyncio.to_thread(fetch, alias="pooled")
+
+        pool, passed_over = connections["pooled"].pool, []
+        original, pool.getconn = pool.getconn, getconn
+        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(direct, coroutine):
+            self.assertEqual([self.run_task("coroutine"), passed_over], [self.run_task("direct"), [True]])
+
+    def test_a_busy_pool_overflows_before_a_call_would_time_out(self):
+        def outer(loop):
+            pid = fetch(alias="pooled")
+            with patch.object(connections["pooled"].pool, "timeout", 0.2):
+                inner = asyncio.run_coroutine_threadsafe(asyncio.to_thread(fetch, alias="pooled"), loop)
+                return inner.result(PATIENCE) != pid
+
+        async def handler(_):
+            return await asyncio.to_thread(outer, asyncio.get_running_loop())
+
+        connections["pooled"].pool.open(wait=True)
+        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
+            self.assertTrue(self.run_task("handler"))
+
+    def test_a_connection_that_stays_with_its_task_between_calls_does_not_make_the_pool_busy(self):
+        async def handler(_):
+            cursor = await asyncio.to_thread(lambda: connections["pooled"].cursor())
+            other = self.enqueue("second")
+            await in_thread(lambda: self.eventually(lambda: self.has_ended(other)))
+            await asyncio.to_thread(cursor.close)
+            return self.state(other)
+
+        async def second(_):
+            await asyncio.to_thread(fetch, alias="pooled")
+
+        (pool := connections["pooled"].pool).open(wait=True)
+        pool.timeout = 2 * PATIENCE
+        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler, second):
+            self.assertEqual(self.run_task("handler"), "SUCCESSFUL 1")
+
+    def test_connecting_beyond_the_pool_counts_toward_its_timeout(self):
+        def now():
+            return monotonic() + sum(skipped)
+
+        def silent(*_, connect_timeout, **__):
+            skipped.append(connect_timeout)
+            raise Connection.OperationalError("connection timeout expired")
+
+        async def handler(_):
+            await sync_to_async(fetch)(alias="pooled")
+            with patch.multiple(pool := connections["pooled"].pool, connection_class=Mock(connect=silent), timeout=20):
+                start = now()
+                with self.assertRaises(OperationalError):
+                    await asyncio.to_thread(fetch, alias="pooled")
+                return (now() - start) / pool.timeout
+
+        skipped = []
+        with patch.multiple(pool_overflow, WAIT=0.01, monotonic=now), self.working(handler):
+            self.assertAlmostEqual(self.run_task("handler"), 1, delta=0.5)
+
+    def test_the_first_timeout_of_the_pool_is_logged_with_the_size_to_choose(self):
+        def handler(_):
+            fetch(alias="pooled")
+            with patch.object(connections["pooled"].pool, "timeout", 0.01), ThreadPoolExecutor(1) as executor:
+                executor.submit(fetch, alias="pooled").result()
+
+        with self.working(handler), self.assertLogs("pgqueue", "WARNING") as logs:
+            for _ in range(2):
+                self.enqueue("handler", max_attempts=1)
+                self.assertIsInstance(self.outcome()[1], OperationalError)
+        [advice] = [line for line in logs.output if "max_size" in line]
+        self.assertRegex(advice, r"DATABASES\['pooled'\].* at least 3.* CONCURRENCY=2")
 
     def test_calls_beyond_the_pool_share_a_limited_number_of_sessions_until_the_worker_stops(self):
         def use():
@@ -568,14 +718,31 @@ class Threads(Queue):
             ["with t as (update pgqueue.task_live set priority = 1 where false) select 1"],
         ]
         with self.working(handler):
-            outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
-        self.assertEqual(outcomes, ["ended"] * 2 + ["failed"] * len(writes))
+            for room in MAX_DEFERRED, 0:
+                with self.subTest(room=room), patch("worker.statements.MAX_DEFERRED", room):
+                    outcomes = [self.run_task("handler", statements) for statements in ([], reads, *writes)]
+                    self.assertEqual(outcomes, ["ended"] * 2 + ["failed"] * len(writes))
+
+    def test_raw_sql_is_searched_only_if_its_block_has_too_much_to_keep(self):
+        def handler(task):
+            with transaction.atomic():
+                for _ in range(task.payload):
+                    fetch(sql)
+            for _ in range(3):
+                fetch(sql)
+            return search.sub.call_count
+
+        sql, search = "select 1", Mock(wraps=STRING_OR_COMMENT)
+        changes = patch.multiple("worker.statements", STRING_OR_COMMENT=search, MAX_DEFERRED=2 * len(sql))
+        with changes, self.working(handler):
+            self.assertEqual([self.run_task("handler", count) for count in (2, 3)], [0, 1])
 
     def test_a_bulk_write_is_recognized_without_copying_its_text(self):
         statements, sql = Statements(), "INSERT INTO entry VALUES " + ", ".join(["('tag')"] * 100_000)
+        context = {"connection": Mock(in_atomic_block=True)}
         tracemalloc.start()
         self.addCleanup(tracemalloc.stop)
-        statements(lambda *_: None, sql, None, False, {})
+        statements(lambda *_: None, sql, None, False, context)
         self.assertLess(tracemalloc.get_traced_memory()[1], len(sql))
         self.assertTrue(statements.wrote)
 

@@ -25,7 +25,7 @@ def open_connections() -> list[Any]:
 
 
 def isolate_task() -> None:
-    """Called before each task, because a handler can set Django up."""
+    """Called before the lifespan and before each task, because a handler can set Django up."""
     try:
         if uses_django():
             connections = sys.modules["django.db"].connections

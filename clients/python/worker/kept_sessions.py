@@ -31,11 +31,11 @@ class Kept:
 class KeptSessions:
     """Resets a session when it comes back, and checks it before it is lent again.
 
-    With trusts_resets, that check needs no query right after the reset.
+    With trusts_resets, that check needs no query right after the reset. At most limit are kept for each database.
     """
 
-    def __init__(self, db: Database, trusts_resets: bool = False) -> None:
-        self._db, self._trusts_resets, self._pid = db, trusts_resets, os.getpid()
+    def __init__(self, db: Database, trusts_resets: bool = False, limit: float = math.inf) -> None:
+        self._db, self._trusts_resets, self._limit, self._pid = db, trusts_resets, limit, os.getpid()
         self._idle: dict[str, list[Kept]] = defaultdict(list)  # by alias; the most recently used is last
         self._closed = False
         self._lock = threading.Lock()
@@ -77,7 +77,7 @@ class KeptSessions:
         if has_ended(loan) and monotonic() < kept.close_at and reset(self._db, kept.session, settings):
             kept.reset_at = monotonic()
             with self._lock:
-                if not self._closed:
+                if not self._closed and len(self._idle[connection.alias]) < self._limit:
                     self._idle[connection.alias].append(kept)
                     return
         kept.session.close()

@@ -24,7 +24,6 @@ from .connection import is_idle
 from .database import Database
 from .django_connections import ByAlias, close_connection, connected, replace_connections, thread_connections
 from .kept_sessions import KeptSessions
-from .patches import pool_overflow
 from .patches.django_guards import preparing_connections, worker_db
 from .patches.django_reuse import (
     before_close,
@@ -103,7 +102,7 @@ class SharedThreads:
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        self._sessions, self.pid = KeptSessions(self._db, trusts_resets=True), os.getpid()
+        self._sessions, self.pid = KeptSessions(self._db, trusts_resets=True, limit=MAX_HELD), os.getpid()
         _workers.append(self)
         try:
             yield
@@ -145,7 +144,7 @@ class SharedThreads:
 
     def _call(self, owner: Owner, sensitive: bool, initialized: bool, function: Callable[[], T]) -> T:
         """With initialized, the connections that the thread already has stay in place."""
-        with preparing_connections(partial(self._prepare, owner, sensitive)), self._holding(owner, sensitive) as held:
+        with self._holding(owner, sensitive) as held, preparing_connections(partial(self._prepare, owner, held)):
             if owner is self.application:
                 self._close_dead(held)
             staying = thread_connections() if initialized else {}
@@ -157,9 +156,9 @@ class SharedThreads:
                 held.connections = {alias: used[alias] for alias in used if used[alias] is not staying.get(alias)}
 
     def _close_dead(self, held: Held) -> None:
-        """Checks the pooled sessions that stay from call to call, as the pool does before it lends one."""
+        """Checks the sessions that stay from call to call, as the pool does before it lends one."""
         for connection in connected(held.connections.values()):
-            if getattr(connection, "pool", None) and not is_in_use(connection):
+            if not is_in_use(connection):
                 session = connection.connection
                 if is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
                     close_connection(connection)
@@ -221,19 +220,22 @@ class SharedThreads:
         while held := self._pop(matches):
             self._sessions.release(held.connections.values())
 
-    def _prepare(self, owner: Owner, sensitive: bool, connection: Any) -> Any:
+    def _prepare(self, owner: Owner, held: Held, connection: Any) -> Any:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
         The tasks that hold the connections of Django's pool could all be waiting for these calls. So thread-sensitive
         ones avoid it, and the others can overflow it. The application's do so at once, because it keeps its sessions.
         """
         pooled = bool(getattr(connection, "pool", None))
-        if pooled and sensitive:
+        if pooled and held.sensitive:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
-        if pooled and not sensitive:
-            lend_from_pool(connection, worker_db)  # the lifespan runs before any task has done so
-            connection.pgqueue_pool_wait = 0 if owner is self.application else pool_overflow.WAIT
+        if pooled and not held.sensitive:
+            if owner is self.application:
+                lend_from_pool(connection, worker_db)  # the lifespan may have set Django up itself
+                connection.pgqueue_pool_wait = 0
+            else:
+                connection.pgqueue_in_call = lambda: held.busy
         elif connection.vendor == "postgresql" and connects_as_django(connection):
             connect_through(connection, self._sessions.take)
             if pooled:

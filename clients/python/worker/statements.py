@@ -9,6 +9,7 @@ log = logging.getLogger("pgqueue")
 # The ORM's queries, and commands that store nothing.
 READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
 PLAIN_WRITE = re.compile(r"\s*(?i:insert|update|delete)\s")  # spares a bulk write the searches below
+MAX_DEFERRED = 8_000_000  # characters of other SQL that a transaction keeps, to search them only if it is aborted
 # These are for other SQL, in lower case.
 STRING_OR_COMMENT = re.compile(r"'[^']*'|--[^\n]*|/\*.*?\*/", re.DOTALL)
 QUERY = re.compile(r"[\s(]*($|(select|with|values|table|explain|declare|fetch|close|set|show|lock)\b)")
@@ -28,20 +29,29 @@ class Statements:
     def clear(self) -> None:
         self.wrote = self.failed = False
         self._functions: set[str] = set()
+        self._deferred: list[str] = []
+        self._room = MAX_DEFERRED
 
     def __call__(self, execute: Callable[..., object], sql: Any, params: object, many: bool, context: Any) -> object:
+        if self.wrote or not context["connection"].in_atomic_block:
+            return execute(sql, params, many, context)
         self.failed = True
         result = execute(sql, params, many, context)
         self.failed = False
-        if not (self.wrote or many or isinstance(sql, str)):  # composed with the driver's module sql
+        if not (many or isinstance(sql, str)):  # composed with the driver's module sql
             sql = context["connection"].ops.last_executed_query(context["cursor"].cursor, sql, params)
-        self.wrote = self.wrote or not (isinstance(sql, str) and (READ.match(sql) or self._note_query(sql)))
+        if not isinstance(sql, str) or PLAIN_WRITE.match(sql):
+            self.wrote = True
+        elif not READ.match(sql):
+            self._room -= len(sql)
+            if self._room >= 0:
+                self._deferred.append(sql)
+            else:
+                self.wrote = not self._note_query(sql)
         return result
 
     def _note_query(self, sql: str) -> bool:
         """Returns false if sql is more than a query."""
-        if PLAIN_WRITE.match(sql):
-            return False
         code = STRING_OR_COMMENT.sub(" ", sql).lower()
         if not all(QUERY.match(statement) and not WRITE.search(statement) for statement in code.split(";")):
             return False
@@ -54,7 +64,7 @@ class Statements:
         That is so after select_for_update(nowait=True) has found a row locked. It may begin an empty transaction in
         place of the aborted one.
         """
-        if self.wrote or not self.failed:
+        if self.wrote or not self.failed or not all(map(self._note_query, self._deferred)):
             return False
         if not self._functions:
             return True

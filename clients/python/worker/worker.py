@@ -157,6 +157,7 @@ class Worker:
             stack.enter_context(self._threads.running())
             stack.callback(lambda: self._loop.close(self._time_to_close()))
             if self._lifespan:
+                isolate_task()  # or its thread-sensitive calls would get another session once a task has run
                 stack.enter_context(self._loop.within(self._lifespan, self._await_start, self._time_to_close))
             if self._shutdown_at == math.inf:
                 self._work()

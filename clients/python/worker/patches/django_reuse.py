@@ -7,7 +7,7 @@ import selectors
 import sys
 import threading
 from collections.abc import Callable
-from functools import partial
+from functools import cache, partial
 from time import monotonic
 from typing import Any
 from weakref import WeakSet
@@ -26,6 +26,11 @@ DJANGO_BACKEND = "django.db.backends.postgresql.base"  # deprecated: use is_djan
 TRUSTED_FOR = 1  # seconds after its reset for which a session can be lent without a query
 WAITERS = """select pid from pg_catalog.pg_locks
     where case when not granted then pg_backend_pid() = any(pg_blocking_pids(pid)) end limit 1"""
+POOL_ADVICE = (
+    "Django's pool has timed out. Unless the server is down, set max_size in DATABASES[%r]['OPTIONS']['pool'] to at "
+    "least %d: one for each task, plus one for each thread of your own that queries at the same time. Also set the "
+    "environment variable CONCURRENCY=%d, because the default grows with the pool"
+)
 Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # neither needs a file descriptor
 
 
@@ -114,6 +119,7 @@ class LendingPool:
         self._configure = None if all(map(is_djangos, [configure, *parts])) else configure
         pool.getconn, pool.putconn, pool.pgqueue_lends = self.getconn, self.putconn, True
         self._pool = pool
+        self._advise_once = cache(partial(log.warning, POOL_ADVICE, connection.alias))
         if getattr(pool, "_check", None) is pool.check_connection:  # CONN_HEALTH_CHECKS
             pool._check = partial(check_without_backoff, pool)
 
@@ -123,7 +129,11 @@ class LendingPool:
             return get()
         if os.getpid() == self._pid and (wait := getattr(_thread, "pool_wait", None)) is not None:
             get = partial(self._overflow.get, wait)
-        session = get()
+        try:
+            session = get()
+        except sys.modules["psycopg_pool"].PoolTimeout:
+            self._advise_once(max(self._pool.max_size, db.config.concurrency) + 1, db.config.concurrency)
+            raise
         for _ in range(self._pool.max_size + self._overflow.idle_count()):
             if os.getpid() != self._pid or self._is_trusted(session) or is_alive(db, session):
                 break
@@ -132,6 +142,8 @@ class LendingPool:
             session = get()
         loan = lend(session)
         loan.session.pgqueue_loan = db, loan, session
+        if getattr(_thread, "pool_wait", None):  # the threads of a task's own loop keep their sessions after a call
+            self._overflow.at_work[id(session)] = _thread.in_call or loan.session.lock.locked
         return loan.session
 
     def putconn(self, session: Any) -> None:
@@ -183,7 +195,9 @@ def lending(connect: Callable[[Any, Any], Any], worker_db: Callable[[], Database
             close_with_thread(self)
         # A task can run an event loop itself, and no hook reaches that loop's default executor.
         in_executor = threading.current_thread().name.startswith("asyncio_")
-        _thread.pool_wait = getattr(self, "pgqueue_pool_wait", pool_overflow.WAIT if in_executor else None)
+        _thread.in_call = getattr(self, "pgqueue_in_call", None)
+        is_awaited = in_executor or _thread.in_call
+        _thread.pool_wait = getattr(self, "pgqueue_pool_wait", pool_overflow.WAIT if is_awaited else None)
         try:
             return connect(self, conn_params)
         finally:
