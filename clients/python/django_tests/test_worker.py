@@ -240,7 +240,8 @@ class Worker(Running, TransactionTestCase):
         def work_with(grant: str) -> None:
             sql(f"select pgqueue.{grant}(%s)", role)
             connection.close()
-            with patch.dict(connection.settings_dict["OPTIONS"], assume_role=role), closing(connection):
+            # Django's pool cannot connect with assume_role: setting the role waits for another of its connections.
+            with patch.dict(connection.settings_dict["OPTIONS"], assume_role=role, pool=False), closing(connection):
                 drain()
 
         result = tasks.flaky.enqueue()
