@@ -23,12 +23,13 @@ class Heartbeats(Relayed):
     def setUp(self):
         super().setUp()
         self.settings["lease"] = 6
-        self.gate = threading.Event()
+        self.gate, self.handling = threading.Event(), threading.Event()
         self.worker = self.enterContext(self.working(self.hold))
         self.addCleanup(self.gate.set)
         self.await_idle()
 
     def hold(self, task):
+        self.handling.set()
         self.gate.wait(PATIENCE)
         task.check()
 
@@ -60,6 +61,7 @@ class Heartbeats(Relayed):
     def test_a_hung_listener_is_replaced_while_draining(self):
         self.enterContext(patch.object(Lag, "known", return_value=0))  # on a slow server, it would be kept
         self.start()
+        self.assertTrue(self.handling.wait(PATIENCE))  # a stop during the claim would hand the task back
         hung = self.relay.listener()
         self.relay.on_request = lambda session, _: session is hung and self.relay.closed.wait()
         self.worker.stop()
