@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -70,8 +69,7 @@ type Client struct {
 
 	release      *int64
 	declarations *ownDeclarations
-	warned       *sync.Map     // see firstWarning
-	freshReads   *atomic.Int32 // those in progress
+	warned       *sync.Map // see firstWarning
 }
 
 // NewClient creates a client. It returns [ErrStandby] for a standby server, and [ErrSchema] if the schema is missing or older than this
@@ -92,7 +90,7 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 	}
 	c := &Client{pool: pool, namespace: config.Namespace, log: config.Logger, middleware: config.Hooks.appendTo(config.Middleware), hooks: config.Hooks}
 	c.release, c.declarations = optional(config.Release), newOwnDeclarations()
-	c.warned, c.freshReads, c.strictKeys = new(sync.Map), new(atomic.Int32), config.StrictKeys
+	c.warned, c.strictKeys = new(sync.Map), config.StrictKeys
 	if c.namespace == "" {
 		c.namespace = "default"
 	}

@@ -9,9 +9,7 @@ import (
 
 const (
 	freshReadTimeout = 2 * time.Second
-	// lastFreshReadTimeout applies to a read that may be waiting for its own caller's connection.
-	lastFreshReadTimeout = 250 * time.Millisecond
-	freshReadLimits      = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'" //sql:connection
+	freshReadLimits  = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'" //sql:connection
 )
 
 // freshRead tries to spare the caller an ErrRace. At REPEATABLE READ or SERIALIZABLE, an enqueue fails with that error if the pending task
@@ -25,13 +23,7 @@ func (c *Client) freshRead(ctx context.Context, taskName string, raced gen.Recei
 	if d.FreshReadKey == nil || d.HolderID == nil {
 		return nil
 	}
-	// If the transactions of all the pool's connections are here, none gets another. The last to arrive gives up soon, and frees its own.
-	timeout := freshReadTimeout
-	defer c.freshReads.Add(-1)
-	if c.db.FilledBy(int(c.freshReads.Add(1))) {
-		timeout = lastFreshReadTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, freshReadTimeout)
 	defer cancel()
 	var found []gen.Receipt
 	err := c.db.Read(ctx, func(tx gen.DB) (err error) {

@@ -198,6 +198,9 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 	if s.dryRun && s.app.json {
 		s.app.warnOfLoss(s.change)
 		s.app.warnOfDuplicates(plan.Warnings.Duplicates)
+		if d := plan.Warnings.Duplicates; d.Skipped && d.Count > 0 {
+			s.app.note("note: the list includes " + plural(int64(d.Count), "duplicate") + " that would be skipped")
+		}
 		return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
 	}
 	if err := s.previewAndConfirm(ctx, plan, len(ids), ask); err != nil || s.dryRun {

@@ -74,6 +74,9 @@ func (o operationResult) remark() string {
 	if o.SupersededBy != nil {
 		remarks = append(remarks, "runs an old payload")
 	}
+	if o.Retried {
+		remarks = append(remarks, "retried")
+	}
 	if o.KeyHolderID != nil {
 		remarks = append(remarks, fmt.Sprintf("in addition to %s, a newer task that holds its key", o.KeyHolderID))
 	} else if o.WaitingTasks > 0 {
@@ -84,9 +87,6 @@ func (o operationResult) remark() string {
 	}
 	if o.EarlierCopyID != nil {
 		remarks = append(remarks, "in addition to the earlier copy "+o.EarlierCopyID.String())
-	}
-	if o.Retried {
-		remarks = append(remarks, "retried")
 	}
 	if len(o.Awaited) > 0 {
 		remarks = append(remarks, "still waits for signal "+strings.Join(o.Awaited, ", "))

@@ -87,6 +87,7 @@ func TestQ56_Runbooks(t *testing.T) {
 					if strings.Contains(b.text, "pgqueue edit") { // the page expects it to refuse some tasks
 						b.text = strings.TrimSpace(b.text) + " || test $? = 1\n"
 					}
+					b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 					r.do(t, b)
 				}
 				if all, right := value[int](t, conn, pending), value[int](t, conn, pending+c.condition); all != c.want || right != c.want {
@@ -97,6 +98,24 @@ func TestQ56_Runbooks(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// A copy has no saved steps, so that statement must leave a task alone that an edit can correct. Nor may one that it cannot copy stop it.
+func TestRunbookCopiesOnlyWhatItMust(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	execute(t, conn, `select pgqueue.enqueue('convert', '{"currency": "euro"}'), pgqueue.enqueue_unique('convert', '{"currency": "euro", "n": 1}');
+		select pgqueue.open_group('{"task_name": "convert", "payload": {"currency": "euro", "n": 2}, "unique": true}')`)
+	for _, b := range section(t, "docs/operate/runbook-sql.md", "Bad payload") {
+		if strings.Contains(b.text, "copy_task") {
+			execute(t, conn, b.text)
+		}
+	}
+	const copied = "select string_agg(payload::text, '') from pgqueue.task_view where status = 'DISCARDED'"
+	if got := value[string](t, conn, copied); got != `{"n": 1, "currency": "euro"}` {
+		t.Errorf("it replaced %s", got)
 	}
 }
 
@@ -115,7 +134,7 @@ func TestRunbookAsNamespaceAdmin(t *testing.T) {
 		b.text = strings.ReplaceAll(b.text, "diagnose()", "diagnose(namespace => 'default')")
 		r.do(t, b)
 	}
-	if n := value[int](t, r.db.Conn(t), countTasks+" where name = 'newsletter' and status = 'DISCARDED'"); n != 600 {
-		t.Errorf("the last recipe discarded %d tasks, want 600", n)
+	if n := value[int](t, r.db.Conn(t), countTasks+" where name = 'newsletter' and status = 'DISCARDED'"); n != 30000 {
+		t.Errorf("the last recipe discarded %d tasks, want 30000", n)
 	}
 }

@@ -194,8 +194,11 @@ func TestQ56_WarnsOfRevivedDependent(t *testing.T) {
 	s, e := NewCLIEnv(t, CLIBinary(t))
 	ids := sendItems(t, e, "", `"after": [1], "active_key": "1"`)
 	e.Settle(t, ids[0], gen.TaskStatusFailed)
-	holder := enqueueKeys(t, e, 1)[0]
 	const warning = "1 dependent task will be revived with its member"
+	newer := enqueueKeys(t, e, 1)[0]
+	e.Settle(t, newer, gen.TaskStatusFailed)
+	WantInOutput(t, s.Run(t, "", "retry", ids[0].String(), newer.String(), "--skip-duplicates", "--dry-run"), warning)
+	holder := enqueueKeys(t, e, 1)[0]
 	WantInOutput(t, s.Run(t, "", "retry", "--name", "send", "--skip-duplicates", "--dry-run"), warning)
 	WantInOutput(t, retryInSQL(t, e, ids[:1], true), ids[1].String()+" is revived with its member, in addition to task "+holder.String())
 	wantReady(t, e, ids[0], ids[1], holder)
@@ -212,6 +215,7 @@ func TestQ56_CLI(t *testing.T) {
 	} {
 		s.Fails(t, 0, "", "warning: 5 tasks would duplicate", append(strings.Fields(command), "--name", "send", "--dry-run")...)
 	}
+	s.Fails(t, 0, "", "5 duplicates that would be skipped", "retry", "--name", "send", "--skip-duplicates", "--dry-run", "--json")
 	WantInOutput(t, s.Run(t, "", "retry", "--name", "send", "--skip-duplicates", "--yes"),
 		"1 RETRIED", "4 SKIPPED: a pending task holds its active key", "1 SKIPPED: a newer selected task has its active key")
 	wantReady(t, e, append(holders, newest[2])...)

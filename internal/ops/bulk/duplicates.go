@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/pgqueue/pgqueue/internal/ops/waitgraph"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -100,8 +102,14 @@ func (p *Plan) predictDoubled(ctx context.Context, f *forecast, dependents []*wa
 		names[n.TaskID] = n.Name
 	}
 	found, err := p.client.ExplainDuplicates(ctx, slices.Collect(maps.Keys(names)))
+	retried := map[uuid.UUID]bool{} // the keys of the other tasks that the action retries
+	for id, d := range p.keyed {
+		if _, dependent := names[id]; !dependent && (!p.Warnings.Duplicates.Skipped || duplicateReason(d) == "") {
+			retried[d.KeyHash] = true
+		}
+	}
 	for _, d := range found {
-		if duplicateReason(d) != "" {
+		if duplicateReason(d) != "" || retried[d.KeyHash] {
 			f.add(Doubled, d.TaskID, names[d.TaskID])
 		}
 	}
