@@ -2,6 +2,7 @@
 
 import asyncio
 import math
+import select
 import threading
 import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
@@ -189,6 +190,28 @@ class Threads(Queue):
             self.eventually(lambda: results)
         self.assertEqual(results, [1, 1])
 
+    def test_the_lifespan_can_listen_and_use_the_pool_object(self):
+        def is_readable():
+            return bool(select.select([session], [], [], PATIENCE)[0])
+
+        def listen():
+            connections["default"].cursor().execute(f'listen "{self.namespace}"').close()
+            return connections["default"].connection
+
+        @asynccontextmanager
+        async def lifespan():
+            nonlocal session
+            await sync_to_async(lambda: connections["pooled"].pool.open(wait=True))()
+            session = await sync_to_async(listen)()
+            self.value("select pg_notify(%s, '')", self.namespace)
+            results.extend([is_readable(), await sync_to_async(is_readable)()])
+            yield
+
+        session, results = None, []
+        with self.working(print, lifespan=lifespan):
+            self.eventually(lambda: results)
+        self.assertEqual(results, [True, True])
+
     def test_only_the_connections_that_an_initializer_has_opened_stay_with_their_thread(self):
         @asynccontextmanager
         async def lifespan():
@@ -231,7 +254,7 @@ class Threads(Queue):
                     fetch(f"select pg_advisory_xact_lock({key})", lock_through)
 
             def has_asked_again():
-                return pool.get_stats().get("requests_num", 0) > 2
+                return pool.get_stats().get("requests_num", 0) > 4
 
             self.value("select pg_advisory_lock(%s)", key)
             first = asyncio.create_task(asyncio.to_thread(slow))
@@ -253,8 +276,10 @@ class Threads(Queue):
         key, pool = self.value("select pg_backend_pid()"), connections["pooled"].pool
         pool.open(wait=True)
         for handler in coroutine, plain:
-            with self.subTest(handler.__name__), patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
-                self.assertTrue(self.run_task(handler.__name__))
+            for max_wait in PATIENCE, 0.02:  # a call that has taken longer than that no longer makes the pool busy
+                waits = patch.multiple(pool_overflow, WAIT=0.01, MAX_WAIT=max_wait)
+                with self.subTest(handler.__name__, max_wait=max_wait), waits, self.working(handler):
+                    self.assertEqual(self.run_task(handler.__name__), max_wait == PATIENCE)
 
     def test_a_pool_whose_connection_has_just_come_back_stays_a_limit(self):
         def getconn(timeout=None):
@@ -274,6 +299,26 @@ class Threads(Queue):
         original, pool.getconn = pool.getconn, getconn
         with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(direct, coroutine):
             self.assertEqual([self.run_task("coroutine"), passed_over], [self.run_task("direct"), [True]])
+
+    def test_a_session_beyond_the_pool_does_not_make_it_busy(self):
+        def meet():
+            pid = fetch(alias="pooled")
+            together.wait(PATIENCE)
+            return pid
+
+        async def handler(_):
+            await sync_to_async(fetch)(alias="pooled")
+            return len(set(await asyncio.gather(asyncio.to_thread(meet), after_first(asyncio.to_thread(meet)))))
+
+        async def after_first(call):
+            await in_thread(lambda: self.eventually(lambda: together.n_waiting))
+            return await call
+
+        together = threading.Barrier(2)
+        (pool := connections["pooled"].pool).open(wait=True)
+        pool.timeout = 2 * PATIENCE
+        with patch.multiple(pool_overflow, WAIT=0.01, MAX_WAIT=2 * PATIENCE), self.working(handler):
+            self.assertEqual(self.run_task("handler"), 2)
 
     def test_a_busy_pool_overflows_before_a_call_would_time_out(self):
         def outer(loop):

@@ -32,6 +32,7 @@ from .patches.django_reuse import (
     connects_as_django,
     is_alive,
     lend_from_pool,
+    may_have_hung_up,
     seems_alive,
     track_cursors,
     unpooled,
@@ -158,8 +159,8 @@ class SharedThreads:
     def _close_dead(self, held: Held) -> None:
         """Checks the sessions that stay from call to call, as the pool does before it lends one."""
         for connection in connected(held.connections.values()):
-            if not is_in_use(connection):
-                session = connection.connection
+            session = connection.connection
+            if not is_in_use(connection) and (getattr(connection, "pool", None) or may_have_hung_up(session)):
                 if is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
                     close_connection(connection)
 
@@ -224,15 +225,15 @@ class SharedThreads:
         """Sessions are reused whatever CONN_MAX_AGE is, as these threads would reuse theirs.
 
         The tasks that hold the connections of Django's pool could all be waiting for these calls. So thread-sensitive
-        ones avoid it, and the others can overflow it. The application's do so at once, because it keeps its sessions.
+        ones avoid it, and the others can overflow it. All the application's do so at once: it keeps its sessions.
         """
         pooled = bool(getattr(connection, "pool", None))
-        if pooled and held.sensitive:
+        if avoids_pool := pooled and held.sensitive and owner is not self.application:
             connection = unpooled(connection, AUTOCOMMIT=connection.settings_dict["AUTOCOMMIT"])
         track_cursors(connection)  # a task can pass one, or an iterator(), from call to call
-        if pooled and not held.sensitive:
+        if pooled and not avoids_pool:
+            lend_from_pool(connection, worker_db)  # the lifespan or this task may have set Django up itself
             if owner is self.application:
-                lend_from_pool(connection, worker_db)  # the lifespan may have set Django up itself
                 connection.pgqueue_pool_wait = 0
             else:
                 connection.pgqueue_in_call = lambda: held.busy

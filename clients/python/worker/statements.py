@@ -8,7 +8,7 @@ from typing import Any
 log = logging.getLogger("pgqueue")
 # The ORM's queries, and commands that store nothing.
 READ = re.compile(r'\(*SELECT .*? FROM "|\s*(?i:set|show|lock|savepoint|release|rollback)\s')
-PLAIN_WRITE = re.compile(r"\s*(?i:insert|update|delete)\s")  # spares a bulk write the searches below
+PLAIN_WRITE = re.compile(r"\s*(?i:insert|update|delete|create|alter|drop|truncate)\s")  # spares the searches below
 MAX_DEFERRED = 8_000_000  # characters of other SQL that a transaction keeps, to search them only if it is aborted
 # These are for other SQL, in lower case.
 STRING_OR_COMMENT = re.compile(r"'[^']*'|--[^\n]*|/\*.*?\*/", re.DOTALL)

@@ -3,6 +3,7 @@
 import logging
 import math
 import os
+import select
 import selectors
 import sys
 import threading
@@ -71,6 +72,14 @@ def seems_alive(session: Any, reset_at: float) -> bool:
     with Selector() as selector:
         selector.register(session.fileno(), selectors.EVENT_READ)
         return not selector.select(0)
+
+
+def may_have_hung_up(session: Any) -> bool:
+    """Unlike a query, it leaves notifications unread. Only Linux can tell."""
+    if session.closed or not hasattr(select, "POLLRDHUP"):
+        return True
+    (poll := select.poll()).register(session.fileno(), select.POLLRDHUP)
+    return bool(poll.poll(0))
 
 
 def session_settings(connection: Any) -> dict[str, str]:
@@ -142,7 +151,7 @@ class LendingPool:
             session = get()
         loan = lend(session)
         loan.session.pgqueue_loan = db, loan, session
-        if getattr(_thread, "pool_wait", None):  # the threads of a task's own loop keep their sessions after a call
+        if getattr(_thread, "pool_wait", None) and not hasattr(session, "pgqueue_expires_at"):  # the pool's own
             self._overflow.at_work[id(session)] = _thread.in_call or loan.session.lock.locked
         return loan.session
 

@@ -1,7 +1,7 @@
 """Opens sessions beyond the size of Django's pool, for the threads that tasks await. It does not import Django.
 
 Every session of the pool may belong to a task that awaits such a thread, so that none would ever come back. A pool
-that is only busy stays a limit: a call then waits for it until it is about to time out.
+that is only busy stays a limit: a call waits for it while sessions come back, until it is about to time out.
 """
 
 import logging
@@ -14,7 +14,7 @@ from typing import Any
 from weakref import ref
 
 log = logging.getLogger("pgqueue")
-WAIT = 1.0  # seconds for the pool, before a session is opened beyond it
+WAIT, MAX_WAIT = 1.0, 5.0  # seconds without a returned session before an overflow: if no call is at work, and if one is
 LIMIT = 32  # for each pool: the most threads that an executor of asyncio has by default
 MAX_IDLE = 5.0  # seconds
 _overflows: set[ref["Overflow"]] = set()  # unlike a WeakSet, it can be copied while another thread adds to it
@@ -25,7 +25,7 @@ class Overflow:
         self._pool, self._get, self._put, self._pid = pool, pool.getconn, pool.putconn, os.getpid()
         self._idle: dict[Any, float] = {}  # since when; the most recently used is last
         self.at_work: dict[int, Callable[[], bool]] = {}  # by id(session): whether an awaited thread is using it now
-        self._busy_until = 0.0
+        self._returned_at = 0.0
         self._room = threading.Semaphore(LIMIT)
         _overflows.add(ref(self, _overflows.discard))
 
@@ -40,7 +40,7 @@ class Overflow:
             if session := (not pool_first and self._pop()) or self._borrow(wait) or self._pop():
                 return session
             left = deadline - monotonic()
-            if 0 < wait < left and self._is_busy():
+            if 0 < wait < left and self._is_busy(min(self._pool.timeout - left, monotonic() - self._returned_at)):
                 continue
             try:
                 if session := self._open(left):
@@ -55,9 +55,9 @@ class Overflow:
 
     def put(self, session: Any, keep: bool) -> None:
         """Returns a session of the pool to it. One of the overflow is closed unless keep is true."""
-        self._busy_until = monotonic() + WAIT
         self.at_work.pop(id(session), None)
         if not hasattr(session, "pgqueue_expires_at"):
+            self._returned_at = monotonic()
             self._put(session)
         elif keep and not (session.closed or self._pool.closed) and monotonic() < session.pgqueue_expires_at:
             self._idle[session] = monotonic()
@@ -72,8 +72,8 @@ class Overflow:
             if (self._pool.closed or monotonic() - since >= max_idle) and self._idle.pop(session, None):
                 self._close(session)
 
-    def _is_busy(self) -> bool:
-        return monotonic() < self._busy_until or any(is_at_work() for is_at_work in self.at_work.copy().values())
+    def _is_busy(self, quiet: float) -> bool:
+        return quiet < WAIT or (quiet < MAX_WAIT and any(is_at_work() for is_at_work in self.at_work.copy().values()))
 
     def _pop(self) -> Any:
         try:
