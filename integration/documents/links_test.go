@@ -12,8 +12,8 @@ import (
 	"testing"
 )
 
-// pointers lists the paths that released programs print, and whose pages have moved. Each must keep a link to its page.
-var pointers = []string{"docs/audit.md", "docs/citus.md", "docs/copies.md", "docs/pooler.md"}
+// pointers lists the paths that a release prints or names in its source, and whose pages have moved. Each must keep a link to its page.
+var pointers = []string{"docs/audit.md", "docs/citus.md", "docs/copies.md", "docs/pooler.md", "docs/operate/upgrade-early.md"}
 
 // TestLinks: every link to a file or heading in this repository resolves.
 func TestLinks(t *testing.T) {
@@ -75,9 +75,9 @@ func TestLinksInSource(t *testing.T) {
 	for _, path := range pointers {
 		links := documents[path].links
 		if len(links) != 1 {
-			t.Fatalf("released programs print %s, so it must link to its page", path)
+			t.Fatalf("a release names %s, so it must link to its page", path)
 		}
-		documents[path] = documents[filepath.Join("docs", links[0].target)]
+		documents[path] = documents[filepath.Join(filepath.Dir(path), links[0].target)]
 	}
 	for _, path := range filesWith(t, ".go", ".sql", ".html", ".py", ".js", ".mjs", ".ts", ".java", ".sh", ".yaml", ".yml", ".toml") {
 		source := read(t, path)

@@ -15,7 +15,7 @@ import (
 	"github.com/pgqueue/pgqueue/sql"
 )
 
-// The new sides of the edits in docs/operate/upgrade-early.md.
+// The new sides of the edits in docs/operate/upgrade-notes.md.
 func TestEditsForEarlySchemas(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, _ *pgqueue.Client) error {
 		telemetry, err := pgqueueotel.New(pgqueueotel.Config{})
