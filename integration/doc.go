@@ -16,7 +16,7 @@
 //	feature      Resource keys       scope_*, progress_* (a model of progress and order)
 //	             Ordering            fairness*, sequence*, schedule*, expiry*
 //	             Workflows           group*, step*, children*, failure_*, await
-//	             Several at once     combined_*, pairs_* (see feature/pairs.md)
+//	             Several at once     combined_*, pairs_* (every pair of features)
 //	worker       Go client           client*, router, otel*, deprecated
 //	             Go worker           all other files
 //	operate      Operations          inspect*, explain, diagnose*, repair_*, outage_*, retry_tools, halts, audit*, metrics, release

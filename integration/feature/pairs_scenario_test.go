@@ -14,7 +14,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// The orders of the scenario that pairs.md describes.
+// The orders of the scenario. They use the features under test, and wait behind a backlog that keeps the worker busy. Each must be done
+// exactly once, and the invariants must hold.
 const (
 	plainOrder    = iota
 	flakyOrder    // fails once
