@@ -3658,8 +3658,8 @@ type EnqueueParams struct {
 //
 // task_name: required, 1 to 200 bytes. payload: any JSON value up to the type's limit (default 1 MiB); default JSON null.
 //
-// queue: default 'default'. priority: -100 to 100, highest first; default 0. run_after, delay: the earliest start, as a time or
-// as an interval from now. Pass at most one; default immediately.
+// queue: the queue whose workers run the task; default 'default'. priority: -100 to 100, highest first; default 0. run_after,
+// delay: the earliest start, as a time or as an interval from now. Pass at most one; default immediately.
 //
 // active_key: 1 to 512 bytes. No second task with this name and key is created while one is READY or RUNNING.
 //

@@ -98,7 +98,7 @@ func (f function) section(types []rowType) string {
 			if argument.names == "namespace" { // Only the first sentence after "namespace:" describes the argument. The rest describes the function.
 				meaning, more, _ = strings.Cut(meaning, ". ")
 			}
-			if strings.TrimSuffix(meaning, ".") != "default 'default'" {
+			if argument.names != "namespace" || strings.TrimSuffix(meaning, ".") != "default 'default'" { // the preface covers that
 				names := strings.NewReplacer(", ", "`, `", " with ", "` with `").Replace(argument.names)
 				fmt.Fprintf(&arguments, "- `%s`: %s.\n", names, prose(strings.TrimSuffix(meaning, ".")))
 			}

@@ -30,7 +30,7 @@ Returns a receipt for the new task (CREATED), or for the existing task with the 
 A new task notifies workers waiting on its queue. PREPARE TRANSACTION fails after a notification (0A000), so for two-phase commit, set pgqueue.notify to off before the call. Workers then find the task by polling.
 
 task_name: required, 1 to 200 bytes. payload: any JSON value up to the type''s limit (default 1 MiB); default JSON null.
-queue: default ''default''. priority: -100 to 100, highest first; default 0. run_after, delay: the earliest start, as a time or as an interval from now. Pass at most one; default immediately.
+queue: the queue whose workers run the task; default ''default''. priority: -100 to 100, highest first; default 0. run_after, delay: the earliest start, as a time or as an interval from now. Pass at most one; default immediately.
 active_key: 1 to 512 bytes. No second task with this name and key is created while one is READY or RUNNING.
 window_key with window_length: an idempotency key and its lifetime, counted from the first accepted request. Repeating the request returns the same task, even if it has finished or been pruned. window_key_only: if true, any request with the key of an open window returns its task, instead of PQ001 or PQ002; default false, or the type''s setting.
 max_attempts: default 10. backoff: the first retry delay, doubled on each retry up to max_backoff; defaults 5 seconds and 1 hour. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a heartbeat; default the worker''s lease length.
