@@ -41,8 +41,9 @@ type migration struct {
 	source string
 	text   string // the rendered SQL that is executed
 	// functions is the SQL that creates all functions. It is set only for the newest migration, which installs them.
-	functions string
-	after     []afterStep
+	functions     string
+	functionFiles fs.FS // the templates from which functions was rendered
+	after         []afterStep
 }
 
 // load reads the embedded migrations and returns them in order, with their SQL ready to run. Only the newest migration installs the SQL
@@ -70,6 +71,7 @@ func load() ([]migration, error) {
 	newest := &loaded[len(loaded)-1]
 	before, after, _ := strings.Cut(newest.source, functionsPlaceholder)
 	newest.functions, newest.text = text, migrationPrelude+before+"\n"+text+after
+	newest.functionFiles = functions.Files
 	return loaded, loadAfterSteps(afterFiles, loaded)
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/tern/v2/migrate"
 
-	"github.com/pgqueue/pgqueue/functions"
+	"github.com/pgqueue/pgqueue/sql/internal/source"
 )
 
 // TernFiles returns the files that the tern CLI needs, keyed by file name: tern.conf and the migrations. The migrations install pgqueue
@@ -116,10 +114,8 @@ func (p plan) explain(err error) error {
 	if !errors.As(err, &failed) {
 		return err
 	}
-	var number int
-	if line, lineErr := migrate.ExtractErrorLine(failed.Sql, int(failed.Position)); failed.Position > 0 && lineErr == nil {
-		number = line.LineNum
-	} else if match := blockLine.FindStringSubmatch(failed.Where); match != nil {
+	number := source.LineNumber(failed.Sql, failed.Position)
+	if match := blockLine.FindStringSubmatch(failed.Where); number == 0 && match != nil {
 		number, _ = strconv.Atoi(match[1]) // If the number is out of range, the check below rejects it.
 	}
 	lines := strings.Split(failed.Sql, "\n")
@@ -127,15 +123,14 @@ func (p plan) explain(err error) error {
 		return err
 	}
 	m := p.loaded[slices.IndexFunc(p.loaded, func(m migration) bool { return m.name == failed.MigrationName })]
-	line, source := lines[number-1], strings.TrimPrefix(m.text, migrationPrelude)
+	line, text := lines[number-1], strings.TrimPrefix(m.text, migrationPrelude)
 	if m.functions != "" {
-		if reached := linesReached(failed.Sql, number, m.functions); reached != nil {
-			file, fileErr := functionFile(reached)
-			return errors.Join(fmt.Errorf("%w\nin functions/%s: %s", err, file, line), fileErr)
+		if where := m.locateInFunctions(failed.Sql, lines[:number]); where != nil {
+			return errors.Join(err, where)
 		}
-		source, _, _ = strings.Cut(source, m.functions)
+		text, _, _ = strings.Cut(text, m.functions)
 	}
-	if reached := linesReached(failed.Sql, number, source); reached != nil {
+	if reached := linesReached(failed.Sql, number, text); reached != nil {
 		return fmt.Errorf("%w\nat line %d of %s: %s", err, len(reached), m.name, line)
 	}
 	return fmt.Errorf("%w\nat: %s", err, line)
@@ -151,22 +146,17 @@ func linesReached(whole string, number int, part string) []string {
 	return lines[:count]
 }
 
-// definitionStart matches the first line of a function, and captures its name. It also matches that of a DO block of install.sql.
-var definitionStart = regexp.MustCompile(`^(?:create .*?pgqueue\.(\w+)|do \$)`)
-
-// functionFile returns the path in functions/ of the file that the last of these rendered lines belongs to.
-func functionFile(lines []string) (string, error) {
-	name, file := "", "install.sql"
-	for _, line := range lines {
-		if match := definitionStart.FindStringSubmatch(line); match != nil {
-			name = match[1]
-		}
+// locateInFunctions names the file of functions/ that caused an error in the last of lines, with which whole begins. It returns nil if the
+// cause is outside the functions.
+func (m migration) locateInFunctions(whole string, lines []string) error {
+	line, start := lines[len(lines)-1], strings.Index(whole, m.functions)
+	offset := len(strings.Join(lines, "\n")) - len(line) - start
+	if m.functionFiles == nil || start < 0 || offset < 0 {
+		return nil
 	}
-	err := fs.WalkDir(functions.Files, ".", func(candidate string, _ fs.DirEntry, err error) error {
-		if path.Base(candidate) == name+".sql" {
-			file = candidate
-		}
+	parts, err := source.Render(m.functionFiles)
+	if err != nil {
 		return err
-	})
-	return file, err
+	}
+	return source.Locate(parts, offset, line)
 }

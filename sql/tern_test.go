@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/tern/v2/migrate"
 
 	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/sql/internal/source"
 )
 
 // runTern emulates running "tern migrate" in a directory with the files from TernFiles. The real command is tested by the executable
@@ -128,15 +129,53 @@ func TestMigrateNamesTheFailingFunctionFile(t *testing.T) {
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	const header = "create or replace function pgqueue._now()\nreturns void language plpgsql as $$\n"
-	for text, want := range map[string]string{
-		header + "begin\n\tretrun;\nend $$;\n":                          "in functions/base/common/_now.sql: create or replace function pgqueue._now()",
-		header + "begin end $$;\ncomment on nothing;\n":                 "in functions/base/common/_now.sql: comment on nothing;",
-		header + "begin end $$;\ndo $$\nbegin perform 1 / 0; end $$;\n": "in functions/install.sql: do $$",
+	const valid, unclosed = header + "begin end $$;\n", "now.sql: a quote, comment or parenthesis is not closed"
+	for name, test := range map[string]struct{ file, rest, want string }{
+		"body":             {header + "begin\n\tretrun;\nend $$;\n", "", "now.sql: create or replace function pgqueue._now()"},
+		"first line":       {"- A comment.\n" + valid, "", "now.sql: - A comment."},
+		"create":           {"creat function f();\n", "", "now.sql: creat function f();"},
+		"last line":        {valid + "comment on nothing;\n", "", "now.sql: comment on nothing;"},
+		"last semicolon":   {header + "begin end $$\n", "", "now.sql: the last statement has no semicolon"},
+		"last quote":       {valid + "comment on function pgqueue._now is 'Now.;\n", "", unclosed},
+		"last dollar":      {header + "begin end;\n", "", unclosed},
+		"last parenthesis": {valid + "comment on function pgqueue._now( is 'Now.';\n", "", unclosed},
+		"install.sql":      {valid, "do $$\nbegin perform 1 / 0; end $$;\n", "install.sql: do $$"},
 	} {
-		loaded := []migration{{name: "001_mine.sql", text: migrationPrelude + "-- A comment.\n" + text, functions: text}}
-		if err := migrateTo(t.Context(), conn, loaded, nil); err == nil || !strings.HasSuffix(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+		const neighbor = "create or replace function pgqueue.f() returns text language sql as $$ select 'é' $$;\n"
+		const include = `{{ template "before.sql" . }}` + "\n" + `{{ template "now.sql" . }}` + "\n" + `{{ template "after.sql" . }}` + "\n"
+		files := fstest.MapFS{
+			"install.sql": {Data: []byte(include + test.rest)},
+			"before.sql":  {Data: []byte(neighbor)},
+			"now.sql":     {Data: []byte(test.file)},
+			"after.sql":   {Data: []byte(neighbor)},
 		}
+		text := neighbor + "\n" + test.file + "\n" + neighbor + "\n" + test.rest
+		loaded := []migration{{
+			name: "001_mine.sql", text: migrationPrelude + "-- A comment.\n" + text, functions: text, functionFiles: files,
+		}}
+		if err := migrateTo(t.Context(), conn, loaded, nil); err == nil || !strings.HasSuffix(err.Error(), "\nin functions/"+test.want) {
+			t.Errorf("%s: got %v, want %q", name, err, test.want)
+		}
+	}
+}
+
+// An error's position leads to the right file only if the parts are exactly the installed SQL, and CheckEnd accepts all valid ones.
+func TestPartsAreTheInstalledFunctions(t *testing.T) {
+	loaded := mustLoad(t)
+	newest := loaded[len(loaded)-1]
+	parts, err := source.Render(newest.functionFiles)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	for _, p := range parts {
+		text.WriteString(p.SQL)
+		if err := p.CheckEnd(); err != nil {
+			t.Error(err)
+		}
+	}
+	if text.String() != newest.functions {
+		t.Error("the parts differ from what tern renders")
 	}
 }
 

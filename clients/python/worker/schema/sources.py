@@ -50,7 +50,7 @@ def functions() -> str:
 
 
 def function_file(sql: str) -> str | None:
-    """The file of functions/ that the last line of sql belongs to, if any; see functionFile in sql/tern.go."""
+    """The file of functions/ that the last line of sql belongs to, if any, judging by the last definition."""
     _, first_line, rest = sql.partition(functions().partition("\n")[0])
     if not first_line or not functions().startswith(first_line + rest):
         return None
