@@ -31,7 +31,7 @@ begin
 		w := pgqueue._waiter_of(v_waiters, p_me.peer_key);
 		v_absent := (pgqueue._watch_of(v_watches, p_me.peer_key)).absent;
 		v_queues := v_first || c.served;
-		if {{ template "is paced" }} then -- the other queues need no waiter
+		if {{ template "w is paced" "v_paced_peers" }} then -- the other queues need no waiter
 			p_state := 'polling';
 		elsif {{ template "must check every queue" }} or {{ $turnsChange }} or {{ $firstIsUnknown }} or {{ $sampleChanges }} then
 			v_queues := v_queues || pgqueue._changing_queues(c, c.queues, p_me, p_state, v_absent);
