@@ -2972,9 +2972,10 @@ type CountStatesParams struct {
 
 // CountStates calls pgqueue.count_states.
 //
-// Counts the tasks in each state that find_tasks accepts, at a cost that does not grow with their number. It reads up to 2,000
-// tasks of each kind: claimable, due, due later, blocked, halting, and running or not yet archived. A count that needs more is
-// marked as capped. Archived tasks are counted in full. For exact counts, use queue_stats and count_waiting.
+// Counts the tasks in each state that find_tasks accepts, at a bounded cost. If more than 10,000 tasks are pending or not yet
+// archived, it reads up to 2,000 of each kind: claimable, due, due later, blocked, halting, and running or not yet archived. A
+// count that needs more is marked as capped. Archived tasks are counted in full. For exact counts, use queue_stats and
+// count_waiting.
 //
 // task_name, queue: exact matches; default any. namespace: default 'default'.
 func CountStates(ctx context.Context, db DB, p CountStatesParams) ([]StateCount, error) {

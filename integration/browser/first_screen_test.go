@@ -49,7 +49,7 @@ func TestBrowser_DueOrder(t *testing.T) {
 		delay => (1 + i * 37 % 70) * interval '1 hour') from generate_series(1, 70) i`)
 	s.emulateDisplay(1366, "dark")
 	s.open("/tasks")
-	s.showsValue("select 'READY 71 RUNNING 0'")
+	s.showsValue("select 'READY 71 DUE 1 RETRYING 0 SCHEDULED 70 BLOCKED 0 RUNNING 0'")
 	s.submit(".search button", map[string]string{"status": "SCHEDULED", "order": "due"})
 	s.showsValue("select 'SCHEDULED 70'")
 	s.click("#further a")
@@ -63,15 +63,49 @@ func TestBrowser_CountAll(t *testing.T) {
 	s := newSite(t, asOperator)
 	s.given("retrying", "rare")
 	s.exec("select pgqueue.run_now(array_agg(id)) from pgqueue.task")
-	s.exec(`select count(*) from pgqueue.enqueue_many((select jsonb_agg('{"task_name": "send"}'::jsonb) from generate_series(1, 2100)))`)
+	s.exec(`select count(*) from pgqueue.enqueue_many((select jsonb_agg('{"task_name": "send"}'::jsonb) from generate_series(1, 10000)))`)
 	s.open("/tasks?status=READY")
 	s.shows("READY\n2,000+")
 	s.shows("RETRYING\n?")
 	s.expect("a queue without listed tasks is suggested", "document.querySelector('#queues [value=rare]')")
 	s.clickThrough("#count-all")
-	s.shows("2,101 at the last count")
-	s.shows("READY\n2,101")
+	s.shows("10,001 at the last count")
+	s.shows("READY\n10,001")
 	s.shows("RETRYING\n1")
+	s.checkConsoleEmpty()
+}
+
+// With 6,000 tasks in all states, the first screen has exact counts, READY's parts beneath it, and the active key.
+func TestBrowser_States(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.exec(`select count(pgqueue.enqueue((array['send_invoice', 'resize_image'])[1 + i % 2], jsonb_build_object('order', i),
+		active_key => 'order:' || i, max_attempts => 1 + (i % 3 > 0)::integer, sequence_key => case when i > 5800 then 's' || i % 10 end,
+		delay => case when i % 7 = 0 then interval '1 day' end)) from generate_series(1, 5990) i`)
+	s.halt(5)
+	s.exec("select pgqueue.claim(pgqueue.open_lease('gone', '1 hour'), max_tasks => 90)")
+	s.exec("update pgqueue.lease set expires_at = now() - interval '1 hour' where worker = 'gone'; select pgqueue.reap_lost()")
+	for _, outcome := range []string{"complete(id, lease_number)", "fail(id, lease_number, 'HTTP 503', retry_after => '1 hour')"} {
+		s.exec(s.expand("select pgqueue."+outcome+" from pgqueue.claim(LEASE, '{default}', 700)", "", ""))
+	}
+	s.exec(s.expand("select pgqueue.claim(LEASE, '{default}', 40)", "", ""))
+	for _, screen := range [][2]int64{{390, 844}, {1366, 768}} {
+		s.do("set the size", chromedp.EmulateViewport(screen[0], screen[1]))
+		s.open("/tasks")
+		s.expect("the first screen is complete", onScreen("#states .choice, [name=key], #found tbody tr:nth-child(-n+3) .what"))
+		s.expect("all states have tasks and an exact count",
+			"[...document.querySelectorAll('#states b')].filter((b) => /^[1-9][\\d,]*$/.test(b.innerText)).length === 11")
+		s.expect("the parts are indented beneath READY", `((boxes) => boxes.slice(1, 5).every((part, i) =>
+			part.top >= boxes[i].bottom && part.left > boxes[0].left && part.left < boxes[0].left + 30))(
+			[...document.querySelectorAll('#states input')].map((e) => e.getBoundingClientRect()))`)
+		s.expect("it has no footnote", "!document.querySelector('#states small')")
+		s.showsValue("select 'READY ' || to_char(count(*), 'FM9,999') from pgqueue.task where status = 'READY'")
+		if *screenshots != "" {
+			s.capture("states", screen[0])
+		}
+	}
+	s.submit("#filters button", map[string]string{"key": "order:5001"})
+	s.showsValue("select 'DUE resize_image'")
+	s.shows("Found 1 task.")
 	s.checkConsoleEmpty()
 }
 

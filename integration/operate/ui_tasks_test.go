@@ -119,30 +119,39 @@ func TestQ55_CountsPerState(t *testing.T) {
 				from pgqueue.find_tasks(array[$1], nullif($2, ''), nullif($3, ''), max_tasks => 100, namespace => $4)`,
 				string(state), filter[0], filter[1], e.NS)))
 		}
-		site.Get(t, "/tasks?status=FAILED&name="+filter[0]+"&queue="+filter[1], http.StatusOK, counts...)
+		site.Get(t, "/tasks?status=HALTING&name="+filter[0]+"&queue="+filter[1], http.StatusOK, counts...)
 	}
-	if page := site.Get(t, "/tasks?sequence=s", http.StatusOK, "No counts"); strings.Contains(page, `"count-`) {
+	if page := site.Get(t, "/tasks?sequence=s", http.StatusOK, `value="HALTING"`); strings.Contains(page, `"count-`) {
 		t.Error("the page has counts that ignore its filter")
 	}
 
-	// A backlog caps only its own states. Only the overview counts it in full.
+	if page := site.Get(t, "/tasks?queue=q0", http.StatusOK); strings.Contains(page, "HALTING") {
+		t.Error("the page offers HALTING, which has no tasks")
+	}
+
+	// A small backlog is counted in full, also by type.
 	fillBacklog(t, e, 2100, 5)
-	page := site.Get(t, "/tasks", http.StatusOK, `"count-RUNNING">2<`, `"count-BLOCKED">2<`, "means at least")
-	if !regexp.MustCompile(`"count-READY">2,\d+\+<`).MatchString(html.UnescapeString(page)) || strings.Contains(page, "at the last count") {
+	ready := Value[int](t, e.Pool, "select count(*) from pgqueue.task where namespace = $1 and name = 'send' and status = 'READY'", e.NS)
+	site.Get(t, "/tasks?name=send", http.StatusOK, fmt.Sprintf(`"count-READY">2,%d<`, ready-2000))
+
+	// A large one caps only its own states. Only the overview counts it in full.
+	fillBacklog(t, e, 8000, 5)
+	page := site.Get(t, "/tasks", http.StatusOK, `"count-RUNNING">2<`, `"count-BLOCKED">2<`)
+	if !regexp.MustCompile(`"count-READY" title="at least this many">2,\d+\+<`).MatchString(html.UnescapeString(page)) || strings.Contains(page, "at the last count") {
 		t.Errorf("the backlog is not shown as capped:\n%s", page)
 	}
 	site.GetWhenLoaded(t, "/")
-	site.Get(t, "/tasks", http.StatusOK, "2,164 at the last count")
+	site.Get(t, "/tasks", http.StatusOK, "10,164 at the last count")
 }
 
-// The calls of the task list read as many index entries in a large backlog as in a small one.
+// The calls of the task list read as many index entries in a large backlog as in a smaller one.
 func TestQ55_BoundedReads(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "it counts the entries that the coordinator reads")
 	e := NewEnv(t, pgtest.Alone())
 	conn := e.Session(t, ReadCommitted)
 	small := map[string]int64{}
-	for _, added := range []int{4500, slow.Size(4500, 40000)} {
+	for _, added := range []int{10_500, slow.Size(4500, 40000)} {
 		fillBacklog(t, e, added, 5)
 		for _, call := range []string{"count_states(", "list_upcoming(", "list_upcoming(future_only => true, ", "find_tasks("} {
 			statement := fmt.Sprintf("select * from pgqueue.%snamespace => '%s')", call, e.NS)

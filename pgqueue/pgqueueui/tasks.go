@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -70,16 +69,12 @@ type tasksData struct {
 	Export  string
 }
 
-// Statuses and Ages return the options of the search form.
-func (tasksData) Statuses() []pgqueue.TaskStatus { return states.All }
-func (tasksData) Ages() []creation               { return ages }
-
-// Wants reports whether the filter includes the status.
-func (d tasksData) Wants(s pgqueue.TaskStatus) bool { return slices.Contains(d.Filter.Statuses, s) }
+// Ages returns the options of the filter by creation time.
+func (tasksData) Ages() []creation { return ages }
 
 // foldedFields are the fields under "More filters".
 var foldedFields = []string{
-	"key", "resource", "fairness", "signal", "sequence", "workflow", "payload", "payload_contains", "metadata_contains", "discard_reason",
+	"resource", "fairness", "signal", "sequence", "workflow", "payload", "payload_contains", "metadata_contains", "discard_reason",
 	"created", "since", "until",
 }
 

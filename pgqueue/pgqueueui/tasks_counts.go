@@ -14,19 +14,6 @@ import (
 // stateCounts has the number of tasks by state.
 type stateCounts map[string]pgqueue.StateCount
 
-// Of returns the count of a state as text.
-func (c stateCounts) Of(state pgqueue.TaskStatus) string {
-	count := c[string(state)]
-	switch {
-	case !count.Capped:
-		return number(count.Tasks)
-	case count.Tasks == 0:
-		return "?"
-	default:
-		return number(count.Tasks) + "+"
-	}
-}
-
 // Capped reports whether any count is only a lower bound.
 func (c stateCounts) Capped() bool {
 	return slices.ContainsFunc(states.All, func(s pgqueue.TaskStatus) bool { return c[string(s)].Capped })
