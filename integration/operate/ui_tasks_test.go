@@ -135,7 +135,7 @@ func TestQ55_CountsPerState(t *testing.T) {
 	site.Get(t, "/tasks?name=send", http.StatusOK, fmt.Sprintf(`"count-READY">2,%d<`, ready-2000))
 
 	// A large one caps only its own states. Only the overview counts it in full.
-	fillBacklog(t, e, 8000, 5)
+	e.EnqueueItems(t, "["+strings.Repeat(`,{"task_name": "send"}`, 8000)[1:]+"]")
 	page := site.Get(t, "/tasks", http.StatusOK, `"count-RUNNING">2<`, `"count-BLOCKED">2<`)
 	if !regexp.MustCompile(`"count-READY" title="at least this many">2,\d+\+<`).MatchString(html.UnescapeString(page)) || strings.Contains(page, "at the last count") {
 		t.Errorf("the backlog is not shown as capped:\n%s", page)
