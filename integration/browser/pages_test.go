@@ -97,7 +97,7 @@ func TestBrowser_RetryByKeyboard(t *testing.T) {
 	s.await("the tasks are there", "document.title === 'Tasks · pgqueue'")
 	s.tabTo("FAILED\n1")
 	s.press(" ")
-	s.tabTo("Task name")
+	s.tabTo("Type")
 	s.press("send_invoice" + kb.Enter)
 	s.await("only the failed task is there", "document.querySelectorAll('#found .what').length === 1")
 	s.tabTo("send_invoice")
