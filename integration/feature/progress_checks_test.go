@@ -1,6 +1,8 @@
 package feature_test
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -165,14 +167,14 @@ func (c *progressChecker) checkPriority(w *progressWorkerPlan, started []*progre
 
 // checkShares checks the turns in each queue and priority in which a poll has started tasks (J1, J2, J3).
 func (c *progressChecker) checkShares(w *progressWorkerPlan, started []*progressTask) {
-	starts := map[progressRotationID]map[string]int{}
+	starts := map[progressRotationID]map[string][]*progressTask{}
 	var ids []progressRotationID
 	for _, task := range started {
 		id := progressRotationID{w.types(), task.queue, task.priority}
 		if starts[id] == nil {
-			starts[id], ids = map[string]int{}, append(ids, id)
+			starts[id], ids = map[string][]*progressTask{}, append(ids, id)
 		}
-		starts[id][task.tenant]++
+		starts[id][task.tenant] = append(starts[id][task.tenant], task)
 	}
 	for _, id := range ids {
 		if c.rotations[id] == nil {
@@ -187,7 +189,7 @@ func (c *progressChecker) checkShares(w *progressWorkerPlan, started []*progress
 //
 // A tenant's turn can also go to a task that is then set aside (J4). So it may lag by another turn for each of its tasks whose keys are not
 // free, and while it has such tasks, any start ends its lag.
-func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotationID, starts map[string]int) {
+func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotationID, starts map[string][]*progressTask) {
 	r := c.rotations[id]
 	r.claims = append(r.claims, c.now)
 	old, _ := slices.BinarySearch(r.claims, c.now-progressBound)
@@ -206,11 +208,12 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 			limited[task.tenant]++
 		}
 	}
-	turns := func(tenant string) float64 { return float64(starts[tenant]) / float64(max(c.weights[tenant], 1)) }
+	turns := func(tenant string) float64 { return float64(len(starts[tenant])) / float64(max(c.weights[tenant], 1)) }
 	behind := map[string]*progressLag{}
 	for _, tenant := range slices.Sorted(maps.Keys(left)) {
+		c.checkOrder(w, starts[tenant], left[tenant])
 		lag := r.behind[tenant]
-		if lag == nil || lag.limited > 0 && starts[tenant] > 0 {
+		if lag == nil || lag.limited > 0 && len(starts[tenant]) > 0 {
 			lag = &progressLag{turns: map[string]float64{}}
 		}
 		behind[tenant], lag.limited = lag, max(lag.limited, limited[tenant])
@@ -229,6 +232,21 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 		}
 	}
 	r.behind = behind
+}
+
+// checkOrder checks that a poll has started none of a tenant's tasks ahead of the older ones among those that it has left overdue (J1).
+func (c *progressChecker) checkOrder(w *progressWorkerPlan, started, left []*progressTask) {
+	if len(started) == 0 {
+		return
+	}
+	c.applied["order"]++
+	compare := func(a, b *progressTask) int {
+		return cmp.Or(cmp.Compare(a.enqueued, b.enqueued), bytes.Compare(a.id[:], b.id[:]))
+	}
+	last := slices.MaxFunc(started, compare)
+	if passed := slices.DeleteFunc(slices.Clone(left), func(task *progressTask) bool { return compare(task, last) > 0 }); len(passed) > 0 {
+		c.report("order", fmt.Sprintf("%s starts a task (%v) ahead of %s", w.name, last.progressKind, c.describe(w, passed)))
+	}
 }
 
 // forgetLags starts the comparison of tenants again. Claims that overlap follow separate rotations (J3).

@@ -198,7 +198,8 @@ func (r *progressRun) enqueue(a *progressArrival) {
 			progressKind: &a.progressKind, tenant: a.tenants[i*len(a.tenants)/a.count], enqueued: r.now, since: r.now,
 			duration: (a.runs/2 + time.Duration(r.rng.Int64N(int64(a.runs)))).Truncate(time.Millisecond),
 		}
-		items[i] = map[string]any{"task_name": a.name, "queue": a.queue, "priority": a.priority}
+		name := progressType(a.name, i/max(a.inARow, 1)%max(a.types, 1))
+		items[i] = map[string]any{"task_name": name, "queue": a.queue, "priority": a.priority}
 		if a.keys != nil {
 			items[i]["resource_keys"] = a.keys
 		}

@@ -14,6 +14,7 @@ import (
 type progressHistory struct {
 	length    time.Duration
 	calm      bool // no key is ever closed, locked or at a limit
+	types     int  // the size of each family; see progressType
 	limits    []progressLimit
 	weights   map[string]int // by fairness key; 1 if missing
 	arrivals  []progressArrival
@@ -44,7 +45,13 @@ type progressArrival struct {
 	at      time.Duration
 	count   int
 	tenants []string // "" stands for no fairness key
+	// Its tasks go through this many types of the kind's family, with inARow tasks of each at a time. 0 stands for 1.
+	types, inARow int
 }
+
+// progressType returns the name of a family's nth type. The names of kinds and workers are those of families, whose types have the same
+// workers and running time.
+func progressType(family string, n int) string { return fmt.Sprintf("%s%d", family, n) }
 
 // progressWorkerPlan describes a worker.
 type progressWorkerPlan struct {
@@ -88,6 +95,8 @@ const (
 	progressSlowClaim = "slow claim"
 )
 
+const progressMaxTypes = 30
+
 var (
 	progressCapacities = []int{1, 1, 2, 3, 3, 12, 12, 40, 100, 300, 1000, 1000}
 	// The sizes of a history's largest backlog. Histories take them in turn, so that a small sample has them all.
@@ -124,8 +133,11 @@ func (g *progressGenerator) some(choices []string, most int) []string {
 }
 
 // drawProgressHistory draws the history with the given index. Every eighth is calm, and every twelfth lasts over a minute, which is when
-// tasks with several keys begin to reserve slots (S9).
+// tasks with several keys begin to reserve slots (S9). Every fourth has short tasks of many types.
 func drawProgressHistory(rng *rand.Rand, index int) *progressHistory {
+	if index%4 == 2 {
+		return drawShortTasks(rng, index/4)
+	}
 	g := &progressGenerator{rng: rng, tempo: 1, runs: map[string]time.Duration{}}
 	g.calm = index%8 == 7
 	if index%12 == 11 {
@@ -142,8 +154,18 @@ func drawProgressHistory(rng *rand.Rand, index int) *progressHistory {
 	if !g.calm {
 		g.drawIncidents()
 	}
+	g.types = progressPick(g, 1, 1, 2, progressMaxTypes/len(g.names))
+	for i := range g.arrivals {
+		g.drawTypes(&g.arrivals[i])
+	}
 	slices.SortStableFunc(g.arrivals, func(a, b progressArrival) int { return int(a.at - b.at) })
 	return &g.progressHistory
+}
+
+// drawTypes spreads an arrival over some types of its family. They alternate, or each runs out before the next begins.
+func (g *progressGenerator) drawTypes(a *progressArrival) {
+	a.types = progressPick(g, 1, 1+g.rng.IntN(g.types), g.types)
+	a.inARow = progressPick(g, 1, 1+a.count/a.types)
 }
 
 func (g *progressGenerator) drawNames() {
@@ -361,7 +383,8 @@ func (h *progressHistory) String() string {
 		b.WriteString("\n")
 	}
 	for _, a := range h.arrivals {
-		fmt.Fprintf(&b, "  at %v: %d of %v, tenants %q, running about %v\n", a.at, a.count, a.progressKind, a.tenants, a.runs)
+		fmt.Fprintf(&b, "  at %v: %d of %v, tenants %q, running about %v, %d types with %d in a row\n",
+			a.at, a.count, a.progressKind, a.tenants, a.runs, a.types, a.inARow)
 	}
 	for _, i := range h.incidents {
 		switch i.what {

@@ -16,13 +16,14 @@ import (
 //   - Progress: no poll leaves a slot unused beside an overdue task that its worker can run, unless it returns a next_poll of 0.
 //   - Priority: no poll starts a task while it leaves such a task of a higher priority in the same queue.
 //   - Shares: no tenant gets more than a few turns ahead of one that has such a task (also J2 and J3).
+//   - Order: no poll starts a task while it leaves such a task that is older and has the same tenant, queue and priority.
 //   - Throughput: over time, each worker uses at least half of the free capacity that no other wants.
 //   - No limit is exceeded.
 //
 // The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
 // Those beyond the sample need PGQUEUE_TEST_LONG=1.
 func TestS5_L1_J1_ProgressModel(t *testing.T) {
-	playHistories(t, slow.Size(28, 240), drawProgressHistory)
+	playHistories(t, slow.Size(28, 320), drawProgressHistory)
 }
 
 // S5, S6: the same checks, for two services that share a key.

@@ -11,7 +11,7 @@ import (
 
 func newProgressSetup(rng *rand.Rand, capacity int, length time.Duration) *progressGenerator {
 	g := &progressGenerator{rng: rng, tempo: 1}
-	g.length = length
+	g.length, g.types = length, 1
 	g.limits = []progressLimit{{key: "api", capacity: capacity}}
 	g.incidents = []progressIncident{{what: progressClosure, lasts: g.between(2.5, 3.5), limit: g.limits[0]}}
 	return g
@@ -98,6 +98,40 @@ func drawTenants(rng *rand.Rand, index int) *progressHistory {
 	}
 	g.addWorker(2*tenants+progressPick(g, 6, 100), "sync")
 	g.addTenants(progressPick(g, 2400, 4000), tenants, 2, progressKind{name: "sync", priority: 5, runs: 3 * time.Minute}, fair)
+	return &g.progressHistory
+}
+
+// drawShortTasks draws tenants' backlogs of up to 30 types, for workers that fill their slots many times between two sweeps. The key has
+// little more capacity than they use. The first histories have one tenant with one type, and another whose types are arranged differently.
+func drawShortTasks(rng *rand.Rand, index int) *progressHistory {
+	g := newProgressSetup(rng, 0, 6*time.Second)
+	g.types, g.incidents[0].lasts = progressMaxTypes, g.between(0.6, 1)
+	plain := []struct{ types, inARow int }{{progressMaxTypes, 1}, {2, 220}, {15, 60}}
+	fleet, tenants := []int{12}, []string{"ann", "bob"}
+	if index >= len(plain) {
+		fleet = progressPick(g, []int{4}, []int{12}, []int{2, 10}, []int{1, 4, 4})
+		tenants = []string{"ann", "bob", "", "cy"}[:progressPick(g, 2, 3, 4)]
+		g.weights = map[string]int{"bob": progressPick(g, 1, 1, 3)}
+	}
+	slots := 0
+	for _, n := range fleet {
+		w := g.addWorker(n, "mail")
+		w.pace, slots = g.between(0.07, 0.1), slots+n
+		if g.chance(30) {
+			w.names = nil
+		}
+	}
+	g.limits[0].capacity = slots + progressPick(g, 1, 3, 1+min(index/len(plain), 1)*10*slots)
+	for _, tenant := range tenants {
+		g.add(80*slots/len(tenants), progressKind{name: "mail", keys: []string{"api"}, runs: 20 * time.Millisecond}, tenant)
+		if index >= len(plain) {
+			g.drawTypes(&g.arrivals[len(g.arrivals)-1])
+		}
+	}
+	if index < len(plain) {
+		a := &g.arrivals[min(index, 1)]
+		a.types, a.inARow = plain[index].types, plain[index].inARow
+	}
 	return &g.progressHistory
 }
 
