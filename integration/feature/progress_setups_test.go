@@ -106,7 +106,7 @@ func drawTenants(rng *rand.Rand, index int) *progressHistory {
 func drawShortTasks(rng *rand.Rand, index int) *progressHistory {
 	g := newProgressSetup(rng, 0, 6*time.Second)
 	g.types, g.incidents[0].lasts = progressMaxTypes, g.between(0.6, 1)
-	plain := []struct{ types, inARow int }{{progressMaxTypes, 1}, {2, 220}, {15, 60}}
+	plain := []struct{ count, types, inARow int }{{480, progressMaxTypes, 1}, {480, 6, 80}, {960, 16, 60}}
 	fleet, tenants := []int{12}, []string{"ann", "bob"}
 	if index >= len(plain) {
 		fleet = progressPick(g, []int{4}, []int{12}, []int{2, 10}, []int{1, 4, 4})
@@ -130,7 +130,7 @@ func drawShortTasks(rng *rand.Rand, index int) *progressHistory {
 	}
 	if index < len(plain) {
 		a := &g.arrivals[min(index, 1)]
-		a.types, a.inARow = plain[index].types, plain[index].inARow
+		a.count, a.types, a.inARow = plain[index].count, plain[index].types, plain[index].inARow
 	}
 	return &g.progressHistory
 }
