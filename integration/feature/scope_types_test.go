@@ -124,7 +124,7 @@ func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
 func TestS7_ClaimBesideWokenTasks(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
-	for _, typeOf := range []string{"0", "i % 30", "i / 40", "i"} {
+	for _, typeOf := range []string{"0", "i % 30", "99 - i / 40", "i"} {
 		var reads []int64
 		for _, woken := range []int{500, 1000} {
 			t.Run(fmt.Sprint(typeOf, " with ", woken), func(t *testing.T) {
@@ -135,7 +135,7 @@ func TestS7_ClaimBesideWokenTasks(t *testing.T) {
 				if last := reads[len(reads)-1]; last > min(500, reads[0]*11/10) {
 					t.Errorf("claims for 2 tasks read %d entries of the wait list", reads)
 				}
-				if typeOf == "i / 40" { // it must not wake the later types instead of the tasks that it has not reached
+				if typeOf == "99 - i / 40" { // it must not wake the later types instead of the tasks that it has not reached
 					b.wantBlocked("k", blocked)
 				}
 			})
@@ -162,7 +162,7 @@ func TestS7_TypesThatRanOutBesideOldSnapshot(t *testing.T) {
 	b := newTwoTenants(t, 101, 400, "i % 400 / 300", pgtest.Alone())
 	Exec(t, b.OpenTransaction(t, RepeatableRead), "select from pgqueue.task_live limit 1")
 	b.rounds(6, 100)
-	Exec(t, b.Pool, `insert into pgqueue.chore (namespace, name, due_at, position) values ($1::text, 'snapshot', now(), '{"waiting": true}')`, b.NS)
+	b.deferCleanup()
 	conn := b.Session(t, ReadCommitted)
 	if read := EntriesRead(t, conn, "task_wait_group_idx", func() { b.claim(conn, 2) }); read > 500 {
 		t.Errorf("a claim for 2 tasks read %d entries", read)
