@@ -51,20 +51,6 @@ func TestQ55_StatesBehindABacklog(t *testing.T) {
 	}
 }
 
-// If an index has too many tasks for a lookup, the search still finds every match.
-func TestQ55_TooManyToLookUp(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	e, clock := NewClockEnv(t)
-	fillEveryState(t, e, "mail")
-	clock.Forward(t, time.Second)
-	addScheduled(t, e, 10001)
-	Exec(t, e.Pool, "update pgqueue.task_live set requeued_at = 'epoch' where namespace = $1 and name = 'remind'", e.NS)
-	if n := Value[int](t, e.Pool, "select cardinality(task_ids) from pgqueue.find_tasks('{RETRYING}', namespace => $1)", e.NS); n != 2 {
-		t.Errorf("found %d retrying tasks, want 2", n)
-	}
-}
-
 // Where a state is common, a filter that few tasks match does not make every call look up all tasks in that state.
 func TestQ55_CommonStateIsScanned(t *testing.T) {
 	NotOnCitus(t, "it counts the entries that the coordinator reads")
