@@ -1,7 +1,9 @@
 {{- /* The steps of after/. A step is unfinished while its function exists. */ -}}
 
+{{- /* The settings make a repair's batch stop at its limit. Without statistics, each would read and sort all remaining rows. */ -}}
 {{- define "step function" }}
-create or replace function pgqueue.{{ .Function }}(p_position jsonb) returns jsonb language plpgsql as $step$
+create or replace function pgqueue.{{ .Function }}(p_position jsonb) returns jsonb language plpgsql
+set enable_seqscan = off set enable_bitmapscan = off set jit = off as $step$
 {{ if .Index -}}
 begin
 	if to_regclass('pgqueue.{{ .Index }}') is not null then
