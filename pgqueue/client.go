@@ -73,7 +73,8 @@ type Client struct {
 }
 
 // NewClient creates a client. It returns [ErrStandby] for a standby server, and [ErrSchema] if the schema is missing or older than this
-// package. The error messages say how to fix the problem. The caller remains responsible for closing the pool.
+// package. The error messages say how to fix the problem. The caller remains responsible for closing the pool. NewClient logs a
+// warning if the pool's client_encoding is not UTF8.
 func NewClient(ctx context.Context, pool *pgxpool.Pool, config Config) (*Client, error) {
 	if pool == nil {
 		return nil, errors.New("pgqueue: NewClient: the pool is nil; make one with pgxpool.New")
@@ -110,6 +111,10 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 	}
 	if c.db.Standby {
 		return nil, ErrStandby
+	}
+	if c.db.Encoding != "UTF8" && c.db.Encoding != "SQL_ASCII" { // SQL_ASCII turns conversion off
+		c.log.WarnContext(ctx, "the connection's encoding garbles text and keys that are not ASCII: add client_encoding=UTF8 to the database URL",
+			"client_encoding", c.db.Encoding)
 	}
 	version, err := call(ctx, c, func(db gen.DB) (int, error) { return gen.SchemaVersion(ctx, db) })
 	if err != nil {

@@ -31,6 +31,7 @@ func ParseURL(url string) (*pgxpool.Config, error) {
 	limitHosts(c)
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "pgqueue")
+	c.RuntimeParams["client_encoding"] = "UTF8" // pgx converts no text, so any other encoding would garble it
 	return config, nil
 }
 

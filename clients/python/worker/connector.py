@@ -48,6 +48,7 @@ class Connector:
         overrides = self._params() if callable(self._params) else self._params
         params |= {name: str(value) for name, value in overrides.items() if value is not None}
         params["target_session_attrs"] = "read-write"
+        params.setdefault("client_encoding", "UTF8")  # in another, a claim fails on a character that it lacks
         hosts, ports = params.get("host", "").split(","), params.get("port", "").split(",")
         if (timeout := self._timeout(params.get("connect_timeout"), len(hosts), stretch)) < math.inf:
             params["connect_timeout"] = math.ceil(timeout)

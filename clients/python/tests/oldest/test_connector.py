@@ -31,6 +31,11 @@ class ConnectorTest(unittest.TestCase):
         with self.assertRaisesRegex(InvalidArgumentError, "connect_timeout"):
             connect(make_dsn(URL, connect_timeout="soon"))
 
+    def test_utf8_is_requested(self) -> None:
+        inherited = make_dsn(URL, options="-c client_encoding=LATIN1")
+        with closing(connect(inherited)) as connection:
+            self.assertEqual(connection.info.parameter_status("client_encoding"), "UTF8")
+
     def test_silent_host_delays_one_connection(self) -> None:
         with socket.create_server(("127.0.0.1", 0)) as silent, closing(connect(URL)) as direct:
             hosts, ports = f"127.0.0.1,{direct.info.host}", f"{silent.getsockname()[1]},{direct.info.port}"
