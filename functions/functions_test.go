@@ -164,6 +164,19 @@ func TestIsolationLevelsAreTestedInOneWay(t *testing.T) {
 	}
 }
 
+// In a Turkish database, I is not the capital of i. Only the search in errors, which compares users' texts, follows the database's rules.
+func TestCaseIsFoldedInTheCCollation(t *testing.T) {
+	fold := regexp.MustCompile(`\b(lower|upper)\(.*`)
+	for file, code := range bodies(t) {
+		for _, line := range fold.FindAllString(code, -1) {
+			folds := strings.Count(line, "lower(") + strings.Count(line, "upper(") - strings.Count(line, "lower(pgqueue._error_line(")
+			if folds > strings.Count(line, `collate "C")`) {
+				t.Errorf(`%s needs collate "C" in %s`, file, line)
+			}
+		}
+	}
+}
+
 // A claim's filter has both its types and its capabilities; see "Capabilities" in README.md.
 func TestFiltersByTypeAlsoTestCapabilities(t *testing.T) {
 	const exempt = "_wait_groups" // it filters types, and _wait_list_heads then filters their tasks

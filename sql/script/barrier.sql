@@ -51,8 +51,8 @@ begin
 $body$, n.options, {{ template "forward" }},
 			substr(p.prosrc, length(n.options) + 1)))
 		from pg_proc p
-		cross join lateral (select p.proname, substring(p.prosrc from '^(?:\s*#[^\n]*\n)*')) n (name, options)
-		where p.pronamespace = 'pgqueue'::regnamespace and p.prokind = 'f' and p.proname !~ '^_' and p.prosrc ~ '\mend\s*$'
+		cross join lateral (select p.proname, substring(p.prosrc from E'^(?:\\s*#[^\\n]*\\n)*')) n (name, options)
+		where p.pronamespace = 'pgqueue'::regnamespace and p.prokind = 'f' and p.proname !~ '^_' and p.prosrc ~ E'\\mend\\s*$'
 			and p.proname = any ('{ {{- functionNames -}} }')
 	loop
 		execute v_definition;
@@ -115,7 +115,7 @@ begin
 {{- template "sequential" }}
 	for v_definition in
 		select regexp_replace(pg_get_functiondef(p.oid),
-			'begin -- upgrade barrier.*end if; -- upgrade barrier\n(.*); end -- upgrade barrier\n', '\1')
+			E'begin -- upgrade barrier.*end if; -- upgrade barrier\\n(.*); end -- upgrade barrier\\n', E'\\1')
 		from pg_proc p
 		where p.pronamespace = 'pgqueue'::regnamespace and p.prosrc ~ 'begin -- upgrade barrier'
 	loop

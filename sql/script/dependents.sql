@@ -8,7 +8,7 @@
 		cross join lateral pg_identify_object(d.refclassid, d.refobjid, 0) ours
 		cross join lateral pg_identify_object(d.classid, d.objid, d.objsubid) other
 		where d.deptype = 'n' and ours.schema = 'pgqueue' and other.schema is distinct from 'pgqueue'
-			and other.type !~ 'view column' and other.identity !~ ' (on|for) pgqueue\.'
+			and other.type !~ 'view column' and other.identity !~ E' (on|for) pgqueue\\.'
 {{- end }}
 
 {{- /*
@@ -31,8 +31,8 @@ a string, so this searches the text. A match is no reason to refuse: it may be a
 			select r.oid, r.name
 			from routine r
 			cross join lateral regexp_matches(r.body, case
-				when exists (select from unnest(r.proconfig) c where c ~ '^search_path=.*\mpgqueue\M') then '(\w+)'
-				else '\mpgqueue"?\s*\.\s*"?(\w+)'
+				when exists (select from unnest(r.proconfig) c where c ~ E'^search_path=.*\\mpgqueue\\M') then E'(\\w+)'
+				else E'\\mpgqueue"?\\s*\\.\\s*"?(\\w+)'
 			end, 'g') m
 			where m[1] in (select o.name from ours o)
 			union
@@ -40,7 +40,7 @@ a string, so this searches the text. A match is no reason to refuse: it may be a
 			from caller c
 			join routine r on case
 				-- strpos is much faster than the pattern, in which character 1 stands for the name.
-				when strpos(r.body, c.name) > 0 then replace(r.body, c.name, chr(1)) ~ '(^|[^\w$])\x01"?\s*\('
+				when strpos(r.body, c.name) > 0 then replace(r.body, c.name, chr(1)) ~ E'(^|[^\\w$])\\x01"?\\s*\\('
 				else c.oid = any (r.calls)
 			end
 		)

@@ -21,7 +21,7 @@ select array_to_string((array_agg(case
 			p.gid, p.owner, date_trunc('second', p.prepared))
 		else format('process %s (%s); to end it: select pg_terminate_backend(%1$s)', l.pid, concat_ws(', ', 'user ' || a.usename,
 			'application ' || nullif(a.application_name, ''), a.state, 'since ' || date_trunc('second', a.xact_start),
-			'"' || left(regexp_replace(a.query, '\s+', ' ', 'g'), 80) || '"'))
+			'"' || left(regexp_replace(a.query, E'\\s+', ' ', 'g'), 80) || '"'))
 	end order by a.xact_start))[:3], '; ')
 {{- end }}
 

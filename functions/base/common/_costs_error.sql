@@ -17,7 +17,7 @@ begin
 		from jsonb_each(p_costs) c
 		where case jsonb_typeof(c.value)
 				when 'number' then c.value::numeric between 0 and {{ template "max rate" }} and c.value::numeric = trunc(c.value::numeric)
-				when 'string' then p_paths and c.value #>> '{}' ~ '^\{.+\}$'
+				when 'string' then p_paths and c.value #>> '{}' ~ E'^\\{.+\\}$'
 			end is not true
 		order by c.key collate "C"
 		limit 1);

@@ -20,7 +20,7 @@ begin
 	else
 		v_rule := 'control_character';
 		v_message := format('%s has control character U+%s', p_kind,
-			lpad(upper(to_hex(ascii(substring(p_key from E'[\u0001-\u001f\u007f-\u009f]')))), 4, '0'));
+			lpad(upper(to_hex(ascii(substring(p_key from E'[\u0001-\u001f\u007f-\u009f]'))) collate "C"), 4, '0'));
 	end if;
 	return pgqueue._error_receipt('PQ006', 'invalid_key: ' || v_message, jsonb_build_object('key_kind', p_kind, 'rule', v_rule));
 end

@@ -9,6 +9,6 @@ as $$
 select coalesce(
 	pgqueue._name_error('namespace', p_namespace, 48),
 	pgqueue._name_error('key', p_key, 512),
-	case when p_key ~ '\*' and p_key !~ '^[^:*]+:\*$' then
+	case when p_key ~ E'\\*' and p_key !~ E'^[^:*]+:\\*$' then
 		format('key is %s, but * is only allowed at the end, directly after the first colon, as in tenant:*', to_jsonb(p_key)) end)
 $$;

@@ -9,7 +9,7 @@ begin
 			or exists (select from unnest(p_codec_keys) k where (k collate "C" ~ {{ template "key ID pattern" }}) is not true) then
 		raise exception using errcode = '22023', message = 'codec_keys must have 1 to 100 IDs, each of 1 to 64 letters, digits, _, . or -';
 	end if;
-	return array(select unnest(coalesce(p_task_names, '{null}')))
+	return array(select unnest(coalesce(p_task_names, array[null])))
 		|| array(select distinct pgqueue._key_capability(k) from unnest(p_codec_keys) k order by 1);
 end
 $$;

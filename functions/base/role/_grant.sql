@@ -21,7 +21,8 @@ begin
 	values (coalesce(p_namespace, ''), p_role_name, p_kind)
 	on conflict do nothing;
 	if found then
-		perform pgqueue._audit(coalesce(p_namespace, ''), 'grant_' || lower(p_kind::text), jsonb_build_object('role_name', p_role_name));
+		perform pgqueue._audit(coalesce(p_namespace, ''), 'grant_' || lower(p_kind::text collate "C"),
+			jsonb_build_object('role_name', p_role_name));
 	end if;
 	perform pgqueue._apply_grants(p_role_name);
 end

@@ -79,7 +79,7 @@ begin
 	end if;
 	r.window_key := v_window_key;
 	r.window_hash := v_window_hash;
-	r.own_spellings := nullif(array[r.own_spellings[1], null], '{null,null}');
+	r.own_spellings := nullif(array[r.own_spellings[1], null], array[null, null]);
 	return r;
 end
 $$;

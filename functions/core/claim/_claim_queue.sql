@@ -39,7 +39,7 @@ begin
 		exception when serialization_failure then
 			raise exception using errcode = '40001', message = sqlerrm, hint = format(
 				'Claim at READ COMMITTED, where concurrent claims do not conflict. This transaction is %s.',
-				upper(current_setting('transaction_isolation')));
+				upper(current_setting('transaction_isolation') collate "C"));
 		end;
 	end if;
 	while v_remaining > 0 loop

@@ -12,7 +12,7 @@ language plpgsql
 volatile
 as $$
 begin
-	if p_context ~ '^([^\n"]*\n)?[^\n"]*\(\d+,\d+\)' then
+	if p_context ~ E'^([^\\n"]*\\n)?[^\\n"]*\\(\\d+,\\d+\\)' then
 		return true;
 	elsif p_timeout < interval '16 milliseconds' then
 		return false;

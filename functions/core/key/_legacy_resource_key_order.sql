@@ -14,6 +14,6 @@ select array(
 	select unnest(p_request.resource_keys)
 	union
 	select d.prefix || case when d.path is null then '' when jsonb_typeof(v) not in ('null', 'object', 'array') then v #>> '{}' end
-	from (select substring(k from '^[^{]*') as prefix, substring(k from '\{(.+)\}$')::jsonpath as path from unnest(p_declared) k) d
+	from (select substring(k from '^[^{]*') as prefix, substring(k from E'\\{(.+)\\}$')::jsonpath as path from unnest(p_declared) k) d
 	left join lateral jsonb_path_query(p_request.payload, d.path, silent => true) v on true)
 $$;

@@ -25,6 +25,6 @@ begin
 	elsif p_change = 'leave' and c.exclusive is null and v_due <= pgqueue._now() then
 		return array[p_queue];
 	end if;
-	return nullif(array[pgqueue._waiters_to_wake(array[p_waiter], c.now, v_due)], '{null}');
+	return nullif(array[pgqueue._waiters_to_wake(array[p_waiter], c.now, v_due)], array[null]);
 end
 $$;

@@ -51,7 +51,7 @@ begin
 			v_message);
 	end if;
 	foreach v_key in array coalesce(p_request.resource_keys, '{}') loop
-		if v_key ~ '\*' then
+		if v_key ~ E'\\*' then
 			return pgqueue._error_receipt('PQ006', format('invalid_key: resource key %s has a *, which is reserved for key classes',
 				to_jsonb(v_key)), jsonb_build_object('key_kind', 'resource key', 'rule', 'star'));
 		end if;

@@ -10,7 +10,7 @@ as $$
 declare
 	r alias for p_request;
 	v_own constant text[] := r.own_spellings;
-	v_restored text[] := '{null,null}'::text[];
+	v_restored text[] := array[null, null];
 	v_receipt pgqueue.receipt;
 begin
 	r.own_spellings := null;

@@ -22,7 +22,7 @@ begin
 	end if;
 	r.task_name := v_task_name;
 	r.own_spellings := nullif(array[
-		nullif(v_own[1], r.active_key), case when r.window_hash is not null then nullif(v_own[2], r.window_key) end], '{null,null}');
+		nullif(v_own[1], r.active_key), case when r.window_hash is not null then nullif(v_own[2], r.window_key) end], array[null, null]);
 	return r;
 end
 $$;

@@ -17,8 +17,8 @@ declare
 begin
 	begin
 		-- PostgreSQL needs spaces between the parts of a Go duration such as 1h0m0.5s, but allows none in ISO 8601 (PT1H).
-		v_every := (case when p_text ~* '^p' then upper(p_text)
-			else regexp_replace(p_text, '([A-Za-z])([0-9.])', '\1 \2', 'g') end)::interval;
+		v_every := (case when p_text ~* '^p' then upper(p_text collate "C")
+			else regexp_replace(p_text, '([A-Za-z])([0-9.])', E'\\1 \\2', 'g') end)::interval;
 	exception when data_exception then
 		v_error := 'it must be a duration such as 90s, 1h30m or 10 minutes';
 	end;

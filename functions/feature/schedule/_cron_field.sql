@@ -12,20 +12,22 @@ as $$
 declare
 	v_weekdays boolean := p_name = 'day of week';
 	v_item text;
+	v_lower text;
 	v_part text[]; -- the item's first value, last value and step, as in 8-18/2
 	v_from integer;
 	v_to integer;
 	v_values integer[] := array[]::integer[];
 begin
 	foreach v_item in array string_to_array(p_field, ',') loop
-		if p_name = 'day of month' and lower(v_item) = 'l' then
+		v_lower := lower(v_item collate "C");
+		if p_name = 'day of month' and v_lower = 'l' then
 			v_values := v_values || -1;
 			continue;
-		elsif v_weekdays and lower(v_item) ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)l$' then
-			v_values := v_values || -coalesce(nullif(pgqueue._cron_value(left(lower(v_item), -1), p_min, p_names), 0), 7);
+		elsif v_weekdays and v_lower ~ '^([0-7]|sun|mon|tue|wed|thu|fri|sat)l$' then
+			v_values := v_values || -coalesce(nullif(pgqueue._cron_value(left(v_lower, -1), p_min, p_names), 0), 7);
 			continue;
 		end if;
-		v_part := regexp_match(lower(v_item), '^(?:\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
+		v_part := regexp_match(v_lower, E'^(?:\\*|([a-z]+|[0-9]{1,2})(?:-([a-z]+|[0-9]{1,2}))?)(?:/([0-9]{1,4}))?$');
 		v_from := case when v_part[1] is null then p_min else pgqueue._cron_value(v_part[1], p_min, p_names) end;
 		v_to := case
 			-- At the end of a range, as in fri-sun, Sunday is 7. The test for 'sun' does not check v_weekdays, so a range that ends in
@@ -42,8 +44,8 @@ begin
 		if v_part is null or v_part[3]::integer = 0 or (v_from between p_min and v_to and v_to <= p_max) is not true then
 			raise exception using errcode = '22023',
 				message = format('%s %s is not valid in a cron expression%s', p_name, to_jsonb(v_item), case
-					when v_weekdays and lower(v_item) = 'l' then ': L alone could mean Saturday or Sunday'
-					when v_item ~* '#|^([0-9]+|l)w$|^l-' then ': #, W and offsets from L are not supported'
+					when v_weekdays and v_lower = 'l' then ': L alone could mean Saturday or Sunday'
+					when v_lower ~ '#|^([0-9]+|l)w$|^l-' then ': #, W and offsets from L are not supported'
 					when v_part[2] is not null and v_from > v_to then ': the range runs backwards'
 				end),
 				hint = format(

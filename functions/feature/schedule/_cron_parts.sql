@@ -7,7 +7,7 @@ immutable
 parallel safe
 as $$
 declare
-	v_rest text := btrim(regexp_replace(p_cron, '\s+', ' ', 'g'));
+	v_rest text := btrim(regexp_replace(p_cron, E'\\s+', ' ', 'g'));
 	v_prefix text := substring(v_rest from '(?i)^(?:CRON_)?TZ=[^ =]* ');
 begin
 	v_rest := substr(v_rest, coalesce(length(v_prefix), 0) + 1);

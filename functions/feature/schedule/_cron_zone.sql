@@ -6,5 +6,5 @@ language sql
 immutable
 parallel safe
 as $$
-select regexp_replace(btrim(p_zone, E' \t\r\n'), '^(utc|uct|ut|gmt|z|zulu|universal|greenwich)$', 'UTC', 'i')
+select regexp_replace(btrim(p_zone collate "C", E' \t\r\n'), '^(utc|uct|ut|gmt|z|zulu|universal|greenwich)$', 'UTC', 'i')
 $$;

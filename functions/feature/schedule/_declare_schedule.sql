@@ -1,3 +1,5 @@
+{{- $same_timing := `(k.cron, lower(k.zone collate "C"), k.every)
+				is not distinct from (excluded.cron, lower(excluded.zone collate "C"), excluded.every)` -}}
 -- Creates or updates a schedule, and returns its next run time as next_tick. An update keeps the existing next run time unless the cron
 -- expression, zone or interval changes. The OUT parameter "changed" is false if the schedule already had this definition. Raises an error
 -- if the schedule is invalid or belongs to another owner. If p_release is ignored (see _accept_declaration), nothing changes.
@@ -42,10 +44,10 @@ begin
 	on conflict on constraint schedule_pkey do update
 	set owner = coalesce(excluded.owner, k.owner), task = excluded.task, cron = excluded.cron, zone = excluded.zone, every = excluded.every,
 		catch_up = excluded.catch_up, error = null, errors = 0, failing_since = null,
-		next_at = case when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
+		next_at = case when {{ $same_timing }}
 			then k.next_at else excluded.next_at end,
 		due_at = case when k.due_at is null then null
-			when (k.cron, lower(k.zone), k.every) is not distinct from (excluded.cron, lower(excluded.zone), excluded.every)
+			when {{ $same_timing }}
 			then case when k.error is null then k.due_at else k.next_at end
 			else excluded.due_at end
 	where (k.owner <> excluded.owner) is not true

@@ -10,7 +10,7 @@ declare
 	v_parts text[] := pgqueue._cron_parts(p_cron);
 	v_zone text := coalesce(v_parts[1], pgqueue._cron_zone(p_zone), 'UTC');
 	v_after timestamptz := coalesce(p_after, pgqueue._now());
-	v_fields text[] := string_to_array(case lower(v_parts[2]) when '@hourly' then '0 * * * *' when '@daily' then '0 0 * * *'
+	v_fields text[] := string_to_array(case lower(v_parts[2] collate "C") when '@hourly' then '0 * * * *' when '@daily' then '0 0 * * *'
 		when '@midnight' then '0 0 * * *' when '@weekly' then '0 0 * * 0' when '@monthly' then '0 0 1 * *' when '@yearly' then '0 0 1 1 *'
 		when '@annually' then '0 0 1 1 *' else replace(v_parts[2], '?', '*') end, ' ');
 	v_minutes integer[];
@@ -18,9 +18,9 @@ declare
 	v_days integer[];
 	v_months integer[];
 	v_weekdays integer[];
-	v_every_hour boolean := v_fields[2] ~ '^(\*|00?/)';
+	v_every_hour boolean := v_fields[2] ~ E'^(\\*|00?/)';
 	-- As in standard cron, if both the day of month and the day of week are restricted, a day needs to match only one of them.
-	v_either_day boolean := v_fields[3] !~ '^\*' and v_fields[5] !~ '^\*';
+	v_either_day boolean := v_fields[3] !~ E'^\\*' and v_fields[5] !~ E'^\\*';
 	v_day date;
 	v_last date;
 	v_by_date boolean;
@@ -37,7 +37,7 @@ begin
 				case when cardinality(v_fields) = 6 then ': the extra one could be seconds, a year or a command' end),
 			hint = 'The fields are minute, hour, day of month, month and day of week. You can also use @hourly, @daily, @weekly, @monthly, '
 				'@yearly or @every 90s.';
-	elsif v_zone collate "C" !~* '^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\d|[+]1[0-2]|-1[0-4]))$'
+	elsif v_zone collate "C" !~* E'^(UTC|[a-z][a-z_]+(/[a-z_-]+)+|Etc/GMT([+-]?\\d|[+]1[0-2]|-1[0-4]))$'
 			and lower(v_zone collate "C") <> all ('{
 			cuba, egypt, eire, gb, hongkong, iceland, iran, israel, jamaica, japan, libya, nz, poland, portugal, prc, roc, rok,
 			singapore, turkey}') then

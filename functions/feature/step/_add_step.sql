@@ -53,7 +53,7 @@ begin
 			if v_old.kind <> p_kind or (v_old.signals is null) <> (p_signals is null) then
 				raise exception using errcode = '22023', message = format('name %s is already used by a %s of this task', to_jsonb(p_name),
 					case when v_old.signals is not null then 'wait for any signal' when v_old.until is not null then 'wait for children'
-						when v_old.group_id is not null then 'step with children' else lower(v_old.kind::text) end);
+						when v_old.group_id is not null then 'step with children' else lower(v_old.kind::text collate "C") end);
 			elsif p_until is not null and (v_old.group_id, v_old.until) <> (p_group_id, p_until) then
 				raise exception using errcode = '22023',
 					message = format('name %s is already used by a wait for other children or another condition', to_jsonb(p_name));

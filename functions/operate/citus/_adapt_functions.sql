@@ -29,7 +29,7 @@ begin
 	loop
 		-- Do not force generic plans, because Citus needs the namespace's value to plan a statement for its shard.
 		v_text := replace(v_routine.definition, 'plan_cache_mode TO ''force_generic_plan''', 'plan_cache_mode TO ''auto''');
-		if v_routine.lanname = 'sql' and v_routine.prosrc ~ '\m(from|join) pgqueue\.\w+ ' then
+		if v_routine.lanname = 'sql' and v_routine.prosrc ~ E'\\m(from|join) pgqueue\\.\\w+ ' then
 			-- Convert SQL functions that read tables to PL/pgSQL. Citus does not inline a SQL function, and rejects one that reads
 			-- distributed tables as part of another query. In PL/pgSQL, the function's query runs as a statement of its own.
 			v_text := replace(replace(v_text, 'LANGUAGE sql', 'LANGUAGE plpgsql'), v_routine.prosrc,
@@ -50,11 +50,12 @@ begin
 		elsif v_routine.proname = '_claim_reads' then
 			v_text := replace(v_text, v_routine.prosrc, ' select pgqueue._shard_reads(p_namespace) ');
 		elsif v_routine.proname = '_pin_shard' then
-			v_text := regexp_replace(v_text, 'pgqueue\.task\w*', v_first::text);
+			v_text := regexp_replace(v_text, E'pgqueue\\.task\\w*', v_first::text);
 		elsif v_routine.provolatile = 'v' and v_routine.prosrc !~ '_pin_shard' then
-			v_text := regexp_replace(v_text, 'v_namespace text := (pgqueue\._authorized\([^;]*\));',
-				'v_namespace text := pgqueue._pin_shard(\1);');
-			v_text := regexp_replace(v_text, 'select n (from pgqueue\._(audit_)?namespaces\()', 'select pgqueue._pin_shard(n) \1', 'g');
+			v_text := regexp_replace(v_text, E'v_namespace text := (pgqueue\\._authorized\\([^;]*\\));',
+				E'v_namespace text := pgqueue._pin_shard(\\1);');
+			v_text := regexp_replace(v_text, E'select n (from pgqueue\\._(audit_)?namespaces\\()',
+				E'select pgqueue._pin_shard(n) \\1', 'g');
 		end if;
 		if v_text <> v_routine.definition or v_routine.oid <> all (v_copied) then
 			execute v_text;

@@ -12,7 +12,7 @@ stable
 as $$
 select distinct on (t.name) 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Tasks of type %s with one active key have failed %s times in a row. Last error: %s', t.name, t.failures,
-		regexp_replace(e.error, '^(.{200}).+', '\1...')),
+		regexp_replace(e.error, '^(.{200}).+', E'\\1...')),
 	format('`pgqueue task %s` shows the failure. Fix the cause. To end the backoff early, pass the type to `pgqueue run-now --name`.', t.id)
 from (
 	select distinct s.task_id

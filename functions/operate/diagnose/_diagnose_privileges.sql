@@ -19,8 +19,8 @@ with privilege as (
 	cross join lateral aclexplode(n.nspacl) a
 	where n.nspname = 'pgqueue'
 	union all
-	select 'all routines in schema pgqueue', 'function ' || p.proname, regexp_replace(p.proname, '^_retired_(.*)_\d+$', '\1'), a.grantee,
-		a.privilege_type, p.proowner
+	select 'all routines in schema pgqueue', 'function ' || p.proname, regexp_replace(p.proname, E'^_retired_(.*)_\\d+$', E'\\1'),
+		a.grantee, a.privilege_type, p.proowner
 	from pg_proc p
 	cross join lateral aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
 	where p.pronamespace = 'pgqueue'::regnamespace
@@ -32,7 +32,7 @@ with privilege as (
 	where c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p', 'v')
 ), manual as (
 	select case p.grantee when 0 then 'PUBLIC' else r.rolname end as role_name, p.grantee = 0 as public, count(*) as privileges,
-		min(lower(p.privilege_type) || ' on ' || p.object) as example,
+		min(lower(p.privilege_type collate "C") || ' on ' || p.object) as example,
 		string_agg(distinct format('`revoke all on %s from public`', p.scope), ', ') as revokes
 	from privilege p
 	left join pg_roles r on r.oid = p.grantee

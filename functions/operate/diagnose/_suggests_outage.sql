@@ -5,6 +5,7 @@ language sql
 immutable
 parallel safe
 as $$
-select left(p_error, 200) ~* ('\m(http|status|code|returned)\W{1,3}(429|50[234])\M|service unavailable|bad gateway|too many requests'
+select left(p_error, 200) collate "C" ~* (
+	E'\\m(http|status|code|returned)\\W{1,3}(429|50[234])\\M|service unavailable|bad gateway|too many requests'
 	'|connection (refused|reset)|econn(refused|reset)|timed out|(gateway|i/o) time-?out|deadline exceeded')
 $$;

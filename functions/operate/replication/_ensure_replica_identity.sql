@@ -19,7 +19,7 @@ begin
 	-- table. With a column list and the identity FULL, PostgreSQL would reject every update of the table. In both cases, pgqueue.diagnose
 	-- warns the operator that the publication needs the identity FULL.
 	if pgqueue._distributed()
-		or exists (select from pgqueue._publication_limits() l where l.listed is not null and l.id::text ~ '\.task(_live)?$') then
+		or exists (select from pgqueue._publication_limits() l where l.listed is not null and l.id::text ~ E'\\.task(_live)?$') then
 		return true;
 	end if;
 	v_lock_timeout := current_setting('lock_timeout');

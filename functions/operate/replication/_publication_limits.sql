@@ -11,7 +11,7 @@ as $$
 select p.pubname, c.oid::regclass,
 	array(
 		select a.attname from pg_attribute a
-		where a.attrelid = c.oid and a.attnum > 0 and to_jsonb(r) ->> 'prqual' ~ format(':varattno %s\M', a.attnum)),
+		where a.attrelid = c.oid and a.attnum > 0 and to_jsonb(r) ->> 'prqual' ~ format(E':varattno %s\\M', a.attnum)),
 	(select array_agg(a.attname) from pg_attribute a where a.attrelid = c.oid and to_jsonb(r) -> 'prattrs' @> to_jsonb(a.attnum))
 from pg_publication_rel r
 join pg_publication p on p.oid = r.prpubid

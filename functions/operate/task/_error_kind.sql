@@ -7,5 +7,5 @@ immutable
 parallel safe
 as $$
 select coalesce(nullif(btrim(regexp_replace(translate(left(p_error, 300), E'\n\r\t', '   '),
-	'[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\m[0-9a-f]*[0-9][0-9a-f]*\M|[0-9]+', '#', 'gi')), ''), 'no text')
+	E'[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\\m[0-9a-f]*[0-9][0-9a-f]*\\M|[0-9]+', '#', 'gi')), ''), 'no text')
 $$;

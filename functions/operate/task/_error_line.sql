@@ -4,4 +4,4 @@ returns text
 language sql
 immutable
 parallel safe
-as $$ select regexp_replace(regexp_replace(p_error, '\e\[[0-9;]*[A-Za-z]', '', 'g'), '[ \t\r\n]{2,}|[\t\r\n]', ' ', 'g') $$;
+as $$ select regexp_replace(regexp_replace(p_error, E'\\e\\[[0-9;]*[A-Za-z]', '', 'g'), E'[ \\t\\r\\n]{2,}|[\\t\\r\\n]', ' ', 'g') $$;

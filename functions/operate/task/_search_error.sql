@@ -15,7 +15,7 @@ begin
 		when cardinality(v_unknown) > 0 then
 			format('statuses has %s, valid values are %s', to_jsonb(v_unknown[1]), array_to_string(p_known, ', '))
 		when btrim(p_search_text) = '' then 'error_contains is blank, which would match every error'
-		when lower(btrim(p_cause)) !~ '^[0-9a-f]{12}$' then
+		when lower(btrim(p_cause) collate "C") !~ '^[0-9a-f]{12}$' then
 			format('cause is %s, it must be the 12-character ID from the list of errors', to_jsonb(p_cause))
 		when p_time_limit not between interval '0' and interval '1 minute' then
 			format('time_limit is %s, it must be from 0 to 1 minute', p_time_limit)

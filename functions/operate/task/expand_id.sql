@@ -11,7 +11,7 @@ set search_path = pg_catalog, pg_temp
 as $$
 declare
 	v_namespace text := pgqueue._authorized('expand_id', expand_id.namespace);
-	v_ending text := lower(expand_id.ending);
+	v_ending text := lower(expand_id.ending collate "C");
 	v_ids uuid[] := array(
 		select t.id from pgqueue.task t where t.namespace = v_namespace and right(t.id::text, length(v_ending)) = v_ending limit 2);
 begin

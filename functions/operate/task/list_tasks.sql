@@ -25,7 +25,7 @@ begin
 		coalesce(case when t.policy ? 'requires' then '(encoded with key ' || pgqueue._envelope_key(t.payload) || ')' end,
 			left(t.payload::text, 200)),
 		(
-			select regexp_replace(a.error, '^(.{200}).+', '\1...') from pgqueue.attempt a
+			select regexp_replace(a.error, '^(.{200}).+', E'\\1...') from pgqueue.attempt a
 			where a.namespace = v_namespace and a.task_id = t.id
 			order by a.lease_number desc
 			limit 1

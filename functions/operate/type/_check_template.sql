@@ -11,12 +11,12 @@ declare
 begin
 	-- The second test rejects a path without braces, such as tenant:$.id. That text would be used as a fixed key, so the tasks of all
 	-- tenants would share one key.
-	if p_template !~ '^[^{}]+$|^[^{}]*\{.+\}$' or p_template ~ '^[^{]*[$][.]' then
+	if p_template !~ E'^[^{}]+$|^[^{}]*\\{.+\\}$' or p_template ~ '^[^{]*[$][.]' then
 		raise exception using errcode = '22023', message = format(
 			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what,
 				to_jsonb(p_template));
 	end if;
-	perform pgqueue._selector(p_what, substring(p_template from '\{(.+)\}$'));
+	perform pgqueue._selector(p_what, substring(p_template from E'\\{(.+)\\}$'));
 	if v_error_receipt.error_code is not null then
 		perform pgqueue._raise(v_error_receipt);
 	end if;
