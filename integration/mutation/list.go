@@ -470,4 +470,4 @@ var All = append([]Mutation{
 		Edits: []Edit{{"_delete_archived", "w.status in ('READY', 'RUNNING')", "false"}},
 		Tests: "TestG9_",
 	},
-}, slices.Concat(costs, waitLists, releases, spellings, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)
+}, slices.Concat(costs, searches, diagnostics, waitLists, releases, spellings, steps, combined, fairness, failureTasks, batchHandlers, keyRaces, sequences, expiry, auditLog, repairs, polling, queueSlots, heartbeats, archiving)...)

@@ -7,7 +7,9 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
 )
 
 // When diagnose computes the failure rate, it counts successful tasks that have already been deleted. It limits how many older successes it
@@ -50,4 +52,95 @@ func TestDiagnose_FailureRateCountsDeletedSuccesses(t *testing.T) {
 	q.Clock.Forward(t, 2*time.Minute)
 	run(250, fail)
 	want("250 of the last 2000 tasks")
+}
+
+// addTasks enqueues n tasks of a type. Each has the members of the JSON object fields.
+func addTasks(t *testing.T, q FairnessEnv, name, queue string, n int, fields string) {
+	t.Helper()
+	Exec(t, q.Pool, `select count(*) from pgqueue.enqueue_many(namespace => $1, items => (
+		select jsonb_agg(jsonb_build_object('task_name', $2::text, 'queue', $3::text) || $4::text::jsonb) from generate_series(1, $5::integer)))`,
+		q.NS, name, queue, fields, n)
+	q.Clock.Forward(t, time.Millisecond)
+}
+
+// failTasks fails the first n tasks of a queue. Those with another attempt wait half an hour for it.
+func failTasks(t *testing.T, q FairnessEnv, queue string, n int) {
+	t.Helper()
+	Exec(t, q.Pool, `select pgqueue.fail_many(array_agg(id), array_agg(lease_number), array_agg('down'::text),
+			retry_after => array_agg(interval '30 minutes'), namespace => $1)
+		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), array[$2::text], $3, namespace => $1)`, q.NS, queue, n)
+	q.Clock.Forward(t, time.Millisecond)
+}
+
+// An outage in front of a backlog is reported beside newer failures, wherever its tasks are stored.
+func TestDiagnose_OutageBesideOtherFailures(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const once = `{"max_attempts": 1}`
+	for name, c := range map[string]struct {
+		fields   string
+		age      time.Duration // of the tasks when they fail
+		archived bool
+		after    string
+	}{
+		"failed":       {fields: once},
+		"archived":     {fields: once, archived: true},
+		"retrying":     {fields: "{}"},
+		"two days old": {fields: once, age: 48 * time.Hour},
+		"expired":      {fields: `{"expires_after": "10 minutes"}`, archived: true},
+		"not prunable": {fields: once, archived: true, after: "update pgqueue.task_history set kept_for = id where namespace = $1 and queue = 'mail'"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			q := NewFairnessEnv(t)
+			addTasks(t, q, "mail", "mail", 1200, c.fields)
+			q.Clock.Forward(t, c.age)
+			failTasks(t, q, "mail", 60)
+			addTasks(t, q, "mail", "urgent", 1, once)
+			addTasks(t, q, "sync", "sync", 2100, once)
+			failTasks(t, q, "urgent", 1)
+			for range 3 {
+				failTasks(t, q, "sync", 700)
+			}
+			if c.archived {
+				q.ArchiveAll(t)
+			}
+			if c.after != "" {
+				Exec(t, q.Pool, c.after, q.NS)
+			}
+			WantInOutput(t, Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})), "60 of the last 60 tasks of type mail", "of type sync")
+			q.UI(t, pgqueueui.Options{}).GetWhenLoaded(t, "/", "60 of the last 60 tasks of type mail")
+		})
+	}
+}
+
+// The successes of a type that surround the failures of another do not lower its failure rate.
+func TestDiagnose_OtherFailuresKeepTheRate(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	addTasks(t, q, "sync", "sync", 5, "{}")
+	failTasks(t, q, "sync", 5)
+	addTasks(t, q, "mail", "mail", 500, "{}")
+	Exec(t, q.Pool, `select pgqueue.complete_many(array_agg(id), array_agg(lease_number), namespace => $1)
+		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), '{mail}', 500, namespace => $1)`, q.NS)
+	addTasks(t, q, "waiting", "other", 2000, "{}")
+	addTasks(t, q, "mail", "mail", 10, "{}")
+	failTasks(t, q, "mail", 10)
+	WantInOutput(t, Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})), "10 of the last 10 tasks of type mail")
+}
+
+// The sample does not grow with the number of types that fail.
+func TestDiagnose_FailingTypesShareTheSample(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it counts the entries that the coordinator reads")
+	q := NewFairnessEnv(t, pgtest.Alone())
+	q.Load(t, "abcdefghijklmnopqrst", 5)
+	failTasks(t, q, "default", 100)
+	addTasks(t, q, "waiting", "other", 1500, "{}")
+	conn := q.Session(t, ReadCommitted)
+	var found []gen.Finding
+	read := EntriesRead(t, conn, "task_pkey", func() { found = Problems(t, conn, gen.DiagnoseParams{Namespace: &q.NS}) })
+	if types := strings.Count(Show(found), "5 of the last 5 tasks"); types != 20 || read > 9000 {
+		t.Errorf("diagnose reports %d of 20 types, and reads %d entries", types, read)
+	}
 }

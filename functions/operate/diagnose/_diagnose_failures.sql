@@ -1,35 +1,10 @@
--- Reports task types with at least five failures and a failure rate of at least 10% in the last hour. The figures come from a sample of the
--- tasks created in the last day. No index orders attempts by time, so the function samples the 2,000 newest tasks. In a backlog, those may
--- all still be waiting to run. So the function also finds the newest task that has a failed attempt, and samples the 1,000 tasks up to that
--- task and the 1,000 created after it.
+-- Reports task types with at least five failures and a failure rate of at least 10% in a sample of the last hour.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language sql
 stable
 as $$
-with recent as not materialized (
-	select t.id, t.name, t.status, t.attempt, t.run_after, t.suspended_in = t.lease_number as suspended, t.started_at, t.finished_at,
-		pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
-	from pgqueue.task t
-	where t.namespace = p_namespace and t.id >= pgqueue._min_id_at(p_now - interval '1 day')
-), failure as materialized (
-	select a.task_id as id from pgqueue.attempt a where a.namespace = p_namespace order by a.task_id desc limit 1
-), sampled as (
-	(select * from recent r order by r.id desc limit 2000)
-	union
-	(select * from recent r where r.id <= (select f.id from failure f) order by r.id desc limit 1000)
-	union
-	(select * from recent r where r.id > (select f.id from failure f) order by r.id limit 1000)
-), attempted as materialized (
-	select l.id, l.name, l.status <> 'SUCCESSFUL' as failed, l.status in ('FAILED', 'LOST') as permanent, l.unretried,
-		greatest(l.started_at, l.finished_at) as at
-	from sampled l
-	where greatest(l.started_at, l.finished_at) >= p_now - interval '1 hour'
-		-- A READY task counts as failed if it has used an attempt and is waiting for the next. The exception is a suspended task, whose
-		-- handler is sleeping or waiting for a signal or for child tasks (see _await).
-		and (l.status in ('SUCCESSFUL', 'FAILED', 'LOST') or l.unretried
-			or l.status = 'READY' and l.attempt > 0 and l.run_after > p_now and l.suspended is not true)
-)
+with attempted as materialized (select * from pgqueue._sample_outcomes(p_namespace, p_now))
 select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted,
 		n.name, n.permanent, e.error),
@@ -74,7 +49,7 @@ cross join lateral (
 	where n.failed >= 5
 ) d
 left join lateral (
-	select regexp_replace(min(a.error), '^(.{200}).+', '\1...') as error
+	select regexp_replace(min(a.error), '^(.{200}).+', E'\\1...') as error
 	from (select t.id from attempted t where t.name = n.name and t.failed order by t.id desc limit 100) f
 	cross join lateral (
 		select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id order by h.lease_number desc limit 1

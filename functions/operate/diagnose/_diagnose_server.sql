@@ -1,4 +1,5 @@
--- Reports server-wide problems: a standby, an incomplete restore, a filling notification queue, and missing access to session statistics.
+-- Reports server-wide problems: a standby, a read-only database, an incomplete restore, a filling notification queue, and missing access
+-- to session statistics.
 create or replace function pgqueue._diagnose_server()
 returns setof pgqueue.finding
 language sql
@@ -8,6 +9,16 @@ as $$
 select 'server', 'WARNING'::pgqueue.severity, null::text,
 	'This server is a standby: its data may be stale, and its statistics differ from the primary''s.', 'Run the checks on the primary.'
 where pg_is_in_recovery()
+union all
+-- A role may be read-only on purpose, and so may a database in which the queue's roles are not.
+select 'server', 'CRITICAL', null,
+	'The database is read-only, because default_transaction_read_only is on: no task can be enqueued or run.',
+	format('Providers turn it on when the disk is nearly full, so check that first. Turn it off in the provider''s console or the '
+		'server''s configuration. If it is set for the database: `set default_transaction_read_only = off`, then '
+		'`alter database %I reset default_transaction_read_only`, and restart the clients.', current_database())
+from pgqueue._session_defaults('default_transaction_read_only') d
+having bool_or(d.setting::boolean) filter (where d.role_name is null) and not pg_is_in_recovery()
+	and bool_or(d.setting::boolean is not false) filter (where d.role_name is not null) is not false
 union all
 select 'server', 'CRITICAL', null,
 	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),

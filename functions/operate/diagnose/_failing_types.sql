@@ -1,0 +1,56 @@
+{{- $columns := `o.id, o.name, o.status, o.attempt, o.run_after, o.suspended_in, o.lease_number, o.started_at, o.finished_at,
+			o.superseded_by, o.expired, o.backoff_until` -}}
+{{- /* Whether the task t is waiting for its next attempt or has ended with a failed one. A suspended task has not failed: its handler is
+sleeping, or waiting for a signal or for child tasks (see _await). */ -}}
+{{- define "has failed" }}(t.status in ('FAILED', 'LOST')
+			or pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt)
+			or t.status = 'READY' and t.attempt > 0 and t.run_after > p_now and t.suspended_in is distinct from t.lease_number)
+{{- end -}}
+-- Returns the task types with at least five failures in the last hour, each with the ID of one of them. That is the median, so a few stray
+-- failures of the type cannot move it away from an outage. Unlike _failed_tasks and _retrying_tasks, this function reads a bounded part of
+-- each index, and does not look up attempts. In order, the indexes hold the retrying tasks, the finished ones that await archiving, the
+-- archived ones that are exempt from pruning, those that were discarded after a failure, and each type's other failures.
+create or replace function pgqueue._failing_types(p_namespace text, p_now timestamptz, out task_name text, out task_id uuid)
+returns setof record
+language plpgsql
+stable
+as $$
+declare
+	v_since constant timestamptz := p_now - interval '1 hour';
+begin
+	return query
+	select t.name, percentile_disc(0.5) within group (order by t.id)
+	from (
+		(select {{ $columns }}
+		from pgqueue.task_live o where o.namespace = p_namespace and o.claimable and o.requeued_at >= v_since
+		order by o.requeued_at desc limit {{ template "max scanned" }})
+		union all
+		(select {{ $columns }}
+		from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id is not null
+		order by o.lease_id desc limit {{ template "max scanned" }})
+		union all
+		(select {{ $columns }}
+		from pgqueue.task_history o where o.namespace = p_namespace and o.kept_for is not null order by o.kept_for desc limit 1000)
+		union all
+		(select {{ $columns }}
+		from pgqueue.task_history o
+		where o.namespace = p_namespace and pgqueue._unretried_failure(o.superseded_by, o.expired, o.backoff_until, o.attempt)
+			and o.finished_at >= v_since
+		order by o.finished_at desc limit 1000)
+		union all
+		select h.*
+		from pgqueue._archived c
+		cross join lateral (
+			select {{ $columns }}
+			from pgqueue.task_history o
+			where o.namespace = p_namespace and o.queue = c.queue and o.name = c.name and o.status = c.status and o.kept_for is null
+				and o.finished_at >= v_since
+			order by o.finished_at desc limit 25
+		) h
+		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST')
+	) t
+	where greatest(t.started_at, t.finished_at) >= v_since and {{ template "has failed" }}
+	group by t.name
+	having count(*) >= 5;
+end
+$$;

@@ -1,0 +1,57 @@
+package mutation
+
+var searches = []Mutation{
+	{
+		Name:  "lookup although the scan fills the page",
+		Edits: []Edit{{"find_tasks", "::bigint * cardinality(v_page.task_ids) then", " * 0 then"}},
+		Tests: "TestQ55_NoLookupIfTheScanFillsThePage",
+	},
+	{
+		Name:  "failed lookup that every call repeats",
+		Edits: []Edit{{"_live_candidates", "if p_cursor is not null then", "if false then"}},
+		Tests: "TestQ55_TooManyToLookUp",
+	},
+	{
+		Name:  "cursor in the backlog before any lookup",
+		Edits: []Edit{{"find_tasks", "if v_may_look_up and v_page.next_id is not null then", "if false then"}},
+		Tests: "TestQ55_LaterPagesSkipTheBacklog",
+	},
+	{
+		Name:  "payload that is read after a filter was null",
+		Edits: []Edit{{"find_tasks", "find_tasks.discard_reason))) is true", "find_tasks.discard_reason)))"}},
+		Tests: "TestFindTasks_PayloadsAreReadLast",
+	},
+}
+
+var diagnostics = []Mutation{
+	{
+		Name:  "sample around the newest failure of a type",
+		Edits: []Edit{{"_failing_types", "percentile_disc(0.5)", "percentile_disc(1)"}},
+		Tests: "TestDiagnose_OutageBesideOtherFailures",
+	},
+	{
+		Name:  "sample that other types' failures dilute",
+		Edits: []Edit{{"_sample_outcomes", "where near.name = coalesce(f.name, near.name)", ""}},
+		Tests: "TestDiagnose_OtherFailuresKeepTheRate",
+	},
+	{
+		Name:  "whole sample for each failing type",
+		Edits: []Edit{{"_sample_outcomes", "2000 / nullif(count(*), 0)", "1000"}},
+		Tests: "TestDiagnose_FailingTypesShareTheSample",
+	},
+	{
+		Name:  "read-only role taken for a read-only database",
+		Edits: []Edit{{"_diagnose_server", " filter (where d.role_name is null)", ""}},
+		Tests: "TestDiagnose_ReadOnly",
+	},
+	{
+		Name:  "database's setting that overrides a role's",
+		Edits: []Edit{{"_session_defaults", "s.setrole desc", "s.setrole"}},
+		Tests: "TestDiagnose_ReadOnly|TestDiagnose_SettingsThatBreakClients",
+	},
+	{
+		Name:  "cron names in the database's collation",
+		Edits: []Edit{{"_cron_field", ` collate "C"`, ""}},
+		Tests: "TestSettings_TurkishCronNames",
+	},
+}
