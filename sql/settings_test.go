@@ -15,7 +15,7 @@ func TestLiteralsDoNotDependOnSettings(t *testing.T) {
 		plain   = `'(?:[^']|'')*'`
 		escaped = `'(?:[^'\\]|''|\\.)*'`
 		newLine = `[ \t]*(?:--[^\n]*)?\n(?:\s|--[^\n]*\n)*` // a literal that follows continues the one before, and shares its E
-		frozen  = `psql lists the others with \df`           // in the schema's comment, which a released migration sets
+		frozen  = `psql lists the others with \df`          // in the schema's comment, which a released migration sets
 	)
 	token := regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/|\bE` + escaped + `(?:` + newLine + escaped + `)*|(` + plain + `)`)
 	nullElement := regexp.MustCompile(`(?i)^'\{(.*,)? *null *(,.*)?\}'$`)

@@ -30,6 +30,11 @@ var diagnostics = []Mutation{
 		Tests: "TestDiagnose_OutageBesideOtherFailures",
 	},
 	{
+		Name:  "outage among only the latest retries",
+		Edits: []Edit{{"_failing_types", "where v_first is not null", "where false"}},
+		Tests: "TestDiagnose_OutageBesideOtherFailures",
+	},
+	{
 		Name:  "sample that other types' failures dilute",
 		Edits: []Edit{{"_sample_outcomes", "where near.name = coalesce(f.name, near.name)", ""}},
 		Tests: "TestDiagnose_OtherFailuresKeepTheRate",

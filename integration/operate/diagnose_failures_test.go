@@ -1,6 +1,7 @@
 package operate_test
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -79,13 +80,14 @@ func TestDiagnose_OutageBesideOtherFailures(t *testing.T) {
 	const once = `{"max_attempts": 1}`
 	for name, c := range map[string]struct {
 		fields   string
+		others   string        // the fields of the other type's tasks
 		age      time.Duration // of the tasks when they fail
 		archived bool
 		after    string
 	}{
 		"failed":       {fields: once},
 		"archived":     {fields: once, archived: true},
-		"retrying":     {fields: "{}"},
+		"retrying":     {fields: "{}", others: "{}"},
 		"two days old": {fields: once, age: 48 * time.Hour},
 		"expired":      {fields: `{"expires_after": "10 minutes"}`, archived: true},
 		"not prunable": {fields: once, archived: true, after: "update pgqueue.task_history set kept_for = id where namespace = $1 and queue = 'mail'"},
@@ -96,7 +98,7 @@ func TestDiagnose_OutageBesideOtherFailures(t *testing.T) {
 			q.Clock.Forward(t, c.age)
 			failTasks(t, q, "mail", 60)
 			addTasks(t, q, "mail", "urgent", 1, once)
-			addTasks(t, q, "sync", "sync", 2100, once)
+			addTasks(t, q, "sync", "sync", 2100, cmp.Or(c.others, once))
 			failTasks(t, q, "urgent", 1)
 			for range 3 {
 				failTasks(t, q, "sync", 700)

@@ -23,9 +23,11 @@ select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	|| case when pgqueue._suggests_outage(e.error) then '' else ' If payloads are wrong, correct them with edit_task.' end
 from (
 	select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
-		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since
+		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since,
+		count(*) over () as failing_types
 	from attempted t
 	group by t.name
+	having count(*) filter (where t.failed) >= 5
 ) n
 cross join lateral (
 	-- Successful tasks with a short retention may already be deleted. They are then missing from the sample, and the failure rate looks too
@@ -46,11 +48,14 @@ cross join lateral (
 		union all
 		select p_now, -a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.name = n.name and a.status = 'SUCCESSFUL'
 	) c
-	where n.failed >= 5
 ) d
 left join lateral (
 	select regexp_replace(min(a.error), '^(.{200}).+', E'\\1...') as error
-	from (select t.id from attempted t where t.name = n.name and t.failed order by t.id desc limit 100) f
+	from (
+		select t.id from attempted t where t.name = n.name and t.failed
+		order by t.id desc
+		limit least(100, greatest(5, 200 / n.failing_types)) -- each costs a lookup
+	) f
 	cross join lateral (
 		select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id order by h.lease_number desc limit 1
 	) a
@@ -58,6 +63,6 @@ left join lateral (
 	order by count(*) desc, 1
 	limit 1
 ) e on true
-where n.failed >= 5 and 10 * n.failed >= n.attempted + d.deleted
+where 10 * n.failed >= n.attempted + d.deleted
 order by n.failed desc, n.name
 $$;
