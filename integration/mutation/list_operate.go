@@ -36,12 +36,12 @@ var diagnostics = []Mutation{
 	},
 	{
 		Name:  "sample that other types' failures dilute",
-		Edits: []Edit{{"_sample_outcomes", "where near.name = coalesce(f.name, near.name)", ""}},
+		Edits: []Edit{{"_diagnose_failures", "where near.name = coalesce(f.name, near.name)", ""}},
 		Tests: "TestDiagnose_OtherFailuresKeepTheRate",
 	},
 	{
 		Name:  "whole sample for each failing type",
-		Edits: []Edit{{"_sample_outcomes", "2000 / nullif(count(*), 0)", "1000"}},
+		Edits: []Edit{{"_diagnose_failures", "2000 / nullif(count(*), 0)", "1000"}},
 		Tests: "TestDiagnose_FailingTypesShareTheSample",
 	},
 	{

@@ -1,68 +1,111 @@
--- Reports task types with at least five failures and a failure rate of at least 10% in a sample of the last hour.
+-- Reports task types with at least five failures and a failure rate of at least 10% in the last hour. No index orders attempts by time, so
+-- the figures come from a sample, which has the 2,000 newest tasks of the last day. In a backlog, those may all still be waiting to run, so
+-- it also has the tasks that were created just before and after these failures:
+-- - One of each type in _failing_types. Only tasks of that type count, so that other types' failures do not change its rate.
+-- - The newest task of the last day that has a failed attempt, in case _failing_types has reached its limits.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
-language sql
+language plpgsql
 stable
+{{ template "indexed profile" }}
 as $$
-with attempted as materialized (select * from pgqueue._sample_outcomes(p_namespace, p_now))
-select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-	format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed, n.attempted + d.deleted,
-		n.name, n.permanent, e.error),
-	pgqueue._bulk_command('list',
-		case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
-		n.name, p_namespace)
-	|| ' lists ' || case n.permanent
-		when 0 then case when n.unretried then
-			'the waiting, superseded and expired tasks and their last errors. Fix the cause; the waiting ones are retried automatically.'
-			else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
-		else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
-			pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace))
-	end
-	|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`.',
-		n.name, p_namespace)
-	|| case when pgqueue._suggests_outage(e.error) then '' else ' If payloads are wrong, correct them with edit_task.' end
-from (
-	select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
-		bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since,
-		count(*) over () as failing_types
-	from attempted t
-	group by t.name
-	having count(*) filter (where t.failed) >= 5
-) n
-cross join lateral (
-	-- Successful tasks with a short retention may already be deleted. They are then missing from the sample, and the failure rate looks too
-	-- high. So estimate their number: take the successes recorded in the tables statistic and count_log (read through the view _logged),
-	-- and subtract those that still exist in task_history (the view _archived).
-	--
-	-- The estimate includes all deleted successes since the earliest sampled attempt (n.since). If these and n.attempted total less than
-	-- the sample size of 2,000, it also includes deleted successes from earlier in the last hour, up to that total.
-	select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint as deleted
-	from (
-		select s.at, s.successful as tasks
-		from pgqueue.statistic s
-		where s.namespace = p_namespace and s.seconds = 60 and s.at >= p_now - interval '1 hour' and s.name = n.name
+declare
+	v_day_ago constant uuid := pgqueue._min_id_at(p_now - interval '1 day');
+	v_names text[];
+	v_ids uuid[];
+	v_each_side bigint;
+begin
+	select array_agg(f.task_name), array_agg(f.task_id), greatest(least(1000, 2000 / nullif(count(*), 0)), 25)
+	into v_names, v_ids, v_each_side
+	from pgqueue._failing_types(p_namespace, p_now) f;
+	return query
+	with tasks as not materialized (
+		select t.id, t.name, t.status, greatest(t.started_at, t.finished_at) as at, {{ template "has failed" }} as failed,
+			pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
+		from pgqueue.task t
+		where t.namespace = p_namespace
+	), failures as (
+		select f.name, f.id, v_each_side as each_side from unnest(v_names, v_ids) f (name, id)
 		union all
-		select l.finished_at, 1
-		from pgqueue._logged l
-		where l.namespace = p_namespace and l.name = n.name and l.status = 'SUCCESSFUL' and l.finished_at >= p_now - interval '1 hour'
-		union all
-		select p_now, -a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.name = n.name and a.status = 'SUCCESSFUL'
-	) c
-) d
-left join lateral (
-	select regexp_replace(min(a.error), '^(.{200}).+', E'\\1...') as error
+		(select null, a.task_id, 1000 from pgqueue.attempt a where a.namespace = p_namespace and a.task_id >= v_day_ago
+		order by a.task_id desc limit 1)
+	), sampled as (
+		(select * from tasks r where r.id >= v_day_ago order by r.id desc limit 2000)
+		union
+		select near.*
+		from failures f
+		cross join lateral (
+			(select * from tasks r where r.id <= f.id order by r.id desc limit f.each_side)
+			union all
+			(select * from tasks r where r.id > f.id order by r.id limit f.each_side)
+		) near
+		where near.name = coalesce(f.name, near.name)
+	), attempted as materialized (
+		select l.*, l.status in ('FAILED', 'LOST') as permanent
+		from sampled l
+		where l.at >= p_now - interval '1 hour' and (l.failed or l.status = 'SUCCESSFUL')
+	)
+	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
+		format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed,
+			n.attempted + d.deleted, n.name, n.permanent, e.error),
+		pgqueue._bulk_command('list',
+			case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
+			n.name, p_namespace)
+		|| ' lists ' || case n.permanent
+			when 0 then case when n.unretried then
+				'the waiting, superseded and expired tasks and their last errors. '
+				'Fix the cause; the waiting ones are retried automatically.'
+				else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
+			else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
+				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace))
+		end
+		|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`.',
+			n.name, p_namespace)
+		|| case when pgqueue._suggests_outage(e.error) then '' else ' If payloads are wrong, correct them with edit_task.' end
 	from (
-		select t.id from attempted t where t.name = n.name and t.failed
-		order by t.id desc
-		limit least(100, greatest(5, 200 / n.failing_types)) -- each costs a lookup
-	) f
+		select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
+			bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since, count(*) over () as failing_types
+		from attempted t
+		group by t.name
+		having count(*) filter (where t.failed) >= 5
+	) n
 	cross join lateral (
-		select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id order by h.lease_number desc limit 1
-	) a
-	group by left(a.error, 60)
-	order by count(*) desc, 1
-	limit 1
-) e on true
-where 10 * n.failed >= n.attempted + d.deleted
-order by n.failed desc, n.name
+		-- Successful tasks with a short retention may already be deleted. They are then missing from the sample, and the failure rate looks
+		-- too high. So estimate their number: take the successes recorded in the tables statistic and count_log (read through the view
+		-- _logged), and subtract those that still exist in task_history (the view _archived).
+		--
+		-- The estimate includes all deleted successes since the earliest sampled attempt (n.since). If these and n.attempted total less
+		-- than the sample size of 2,000, it also includes deleted successes from earlier in the last hour, up to that total.
+		select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint
+			as deleted
+		from (
+			select s.at, s.successful as tasks
+			from pgqueue.statistic s
+			where s.namespace = p_namespace and s.seconds = 60 and s.at >= p_now - interval '1 hour' and s.name = n.name
+			union all
+			select l.finished_at, 1
+			from pgqueue._logged l
+			where l.namespace = p_namespace and l.name = n.name and l.status = 'SUCCESSFUL' and l.finished_at >= p_now - interval '1 hour'
+			union all
+			select p_now, -a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.name = n.name and a.status = 'SUCCESSFUL'
+		) c
+	) d
+	left join lateral (
+		select regexp_replace(min(a.error), '^(.{200}).+', E'\\1...') as error
+		from (
+			select t.id from attempted t where t.name = n.name and t.failed
+			order by t.id desc
+			limit least(100, greatest(5, 200 / n.failing_types)) -- each costs a lookup
+		) f
+		cross join lateral (
+			select h.error from pgqueue.attempt h where h.namespace = p_namespace and h.task_id = f.id
+			order by h.lease_number desc limit 1
+		) a
+		group by left(a.error, 60)
+		order by count(*) desc, 1
+		limit 1
+	) e on true
+	where 10 * n.failed >= n.attempted + d.deleted
+	order by n.failed desc, n.name;
+end
 $$;
