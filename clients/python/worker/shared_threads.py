@@ -160,9 +160,9 @@ class SharedThreads:
         """Checks the sessions that stay from call to call, as the pool does before it lends one."""
         for connection in connected(held.connections.values()):
             session = connection.connection
-            if not is_in_use(connection) and (getattr(connection, "pool", None) or may_have_hung_up(session)):
-                if is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
-                    close_connection(connection)
+            suspect = not is_in_use(connection) and (getattr(connection, "pool", None) or may_have_hung_up(session))
+            if suspect and is_idle(session) and not (seems_alive(session, held.used_at) or is_alive(self._db, session)):
+                close_connection(connection)
 
     def _blocks_others(self, owner_ref: ref[Owner]) -> bool:
         owner = owner_ref()
