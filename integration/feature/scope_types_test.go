@@ -120,6 +120,52 @@ func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
 	})
 }
 
+// J1: the later tasks that the sweep has woken for another worker do not stand in for a claim's older ones.
+func TestJ1_OrderBesideTasksWokenForAnotherWorker(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := newLimitEnv(t)
+	q.limit("'k', capacity => 150")
+	q.load(200, onKey+", 'task_name', 'export'")
+	mails := q.load(600, onKey+", 'task_name', 'mail'")
+	q.load(200, onKey+", 'task_name', 'report'")
+	q.blockAll()
+	exports, reports, general := q.workerFor("{export}"), q.workerFor("{report}"), q.workerFor("{mail,report}")
+	for range 2 {
+		q.after(time.Second)
+		q.pollFor(exports, 1)
+		q.pollFor(reports, 1)
+		q.finish(q.pollFor(general, 1))
+	}
+	q.after(time.Second)
+	for round := range 25 {
+		started := q.pollFor(general, 20)
+		if len(started) != 20 || slices.ContainsFunc(started, func(id uuid.UUID) bool { return !slices.Contains(mails, id) }) {
+			t.Fatalf("claim %d has started %d tasks, want 20 that are all mails", round, len(started))
+		}
+		q.finish(started)
+	}
+}
+
+// S7: a worker's claims do not look up each type that only others take.
+func TestS7_ClaimBesideOtherWorkersTypes(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the statistics of the rows are on the other nodes")
+	q := newLimitEnv(t, pgtest.Alone())
+	q.limit("'k', capacity => 5")
+	first, second := q.load(20, onKey+", 'fairness_key', 'first'"), q.load(20, onKey+", 'fairness_key', 'second'")
+	q.load(80, onKey+", 'fairness_key', 'second', 'task_name', 'other' || i")
+	q.blockAll()
+	q.lease = q.workerFor("{work}")
+	q.after(0)
+	q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+	q.after(time.Second)
+	b := &twoTenants{q, [2][]uuid.UUID{first[1:], second}}
+	if read := b.entriesRead(func(db gen.DB) { b.claim(db, 2) }); read > 70 {
+		t.Errorf("a claim for 2 tasks read %d entries", read)
+	}
+}
+
 // S7, S22: a claim reads neither all the woken tasks, nor all the types of a wait list.
 func TestS7_ClaimBesideWokenTasks(t *testing.T) {
 	slow.Test(t)

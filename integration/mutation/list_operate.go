@@ -3,8 +3,13 @@ package mutation
 var searches = []Mutation{
 	{
 		Name:  "lookup although the scan fills the page",
-		Edits: []Edit{{"find_tasks", "::bigint * cardinality(v_page.task_ids) then", " * 0 then"}},
+		Edits: []Edit{{"find_tasks", "> 10 * coalesce(", "> 0 * coalesce("}},
 		Tests: "TestQ55_NoLookupIfTheScanFillsThePage",
+	},
+	{
+		Name:  "lookup delayed by earlier matches",
+		Edits: []Edit{{"find_tasks", "10 * coalesce(cardinality(v_found), 0)", "10 * cardinality(v_page.task_ids)"}},
+		Tests: "TestQ55_LookupAfterNewestMatches",
 	},
 	{
 		Name:  "failed lookup that every call repeats",
@@ -35,9 +40,14 @@ var diagnostics = []Mutation{
 		Tests: "TestDiagnose_OutageBesideOtherFailures",
 	},
 	{
-		Name:  "sample that other types' failures dilute",
-		Edits: []Edit{{"_diagnose_failures", "where near.name = coalesce(f.name, near.name)", ""}},
-		Tests: "TestDiagnose_OtherFailuresKeepTheRate",
+		Name:  "outage that a type's older failures dilute",
+		Edits: []Edit{{"_diagnose_failures", " where o.name not in (select name from evident)", ""}},
+		Tests: "TestDiagnose_OlderFailuresKeepTheRate",
+	},
+	{
+		Name:  "rate of a sample that was chosen for its failures",
+		Edits: []Edit{{"_diagnose_failures", "n.failed >= v_each_side", "true"}},
+		Tests: "TestDiagnose_FewRetriesOfOldTasks",
 	},
 	{
 		Name:  "whole sample for each failing type",

@@ -123,12 +123,49 @@ func TestDiagnose_OtherFailuresKeepTheRate(t *testing.T) {
 	addTasks(t, q, "sync", "sync", 5, "{}")
 	failTasks(t, q, "sync", 5)
 	addTasks(t, q, "mail", "mail", 500, "{}")
-	Exec(t, q.Pool, `select pgqueue.complete_many(array_agg(id), array_agg(lease_number), namespace => $1)
-		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), '{mail}', 500, namespace => $1)`, q.NS)
+	completeTasks(t, q, "mail", 500)
 	addTasks(t, q, "waiting", "other", 2000, "{}")
 	addTasks(t, q, "mail", "mail", 10, "{}")
 	failTasks(t, q, "mail", 10)
 	WantInOutput(t, Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})), "10 of the last 10 tasks of type mail")
+}
+
+// completeTasks completes the first n tasks of a queue.
+func completeTasks(t *testing.T, q FairnessEnv, queue string, n int) {
+	t.Helper()
+	Exec(t, q.Pool, `select pgqueue.complete_many(array_agg(id), array_agg(lease_number), namespace => $1)
+		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), array[$2::text], $3, namespace => $1)`, q.NS, queue, n)
+}
+
+// Nor do the successes that surround its own older failures.
+func TestDiagnose_OlderFailuresKeepTheRate(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	addTasks(t, q, "mail", "mail", 520, "{}")
+	failTasks(t, q, "mail", 20)
+	completeTasks(t, q, "mail", 500)
+	addTasks(t, q, "waiting", "other", 2000, "{}")
+	addTasks(t, q, "mail", "mail", 10, "{}")
+	failTasks(t, q, "mail", 10)
+	WantInOutput(t, Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})), "10 of the last 10 tasks of type mail")
+}
+
+// The neighbors of old tasks ran long ago, so the failures are all that this part of the sample has.
+func TestDiagnose_FewRetriesOfOldTasks(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	addTasks(t, q, "hook", "old", 5, "{}")
+	q.Clock.Forward(t, 48*time.Hour)
+	failTasks(t, q, "old", 5)
+	addTasks(t, q, "hook", "new", 100, "{}")
+	completeTasks(t, q, "new", 100)
+	q.ArchiveAll(t)
+	addTasks(t, q, "waiting", "other", 2000, "{}")
+	if found := Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})); strings.Contains(found, "type hook") {
+		t.Errorf("5 failures beside 100 successes are reported: %s", found)
+	}
 }
 
 // The sample does not grow with the number of types that fail.

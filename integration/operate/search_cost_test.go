@@ -57,6 +57,21 @@ func TestQ55_NoLookupIfTheScanFillsThePage(t *testing.T) {
 	}
 }
 
+// Matches at the newest end that almost fill a page do not delay the lookup of the rest.
+func TestQ55_LookupAfterNewestMatches(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it counts the entries that the coordinator reads")
+	e := NewEnv(t, pgtest.Alone())
+	addScheduled(t, e, 1)
+	oldest := makeRetrying(t, e, 1, 1)
+	addScheduled(t, e, 5000)
+	want, conn := append(makeRetrying(t, e, 1, 40), oldest...), e.Session(t, ReadCommitted)
+	var got []pgqueue.TaskID
+	if read := EntriesRead(t, conn, "task_pkey", func() { got = searchPages(t, e, conn, "'{RETRYING}'", nil) }); read > 2000 || !slices.Equal(got, want) {
+		t.Errorf("the search finds %d of %d tasks, and reads %d entries", len(got), len(want), read)
+	}
+}
+
 // A later page skips the backlog too, wherever the one before it ended, and whatever has become of the task at its cursor.
 func TestQ55_LaterPagesSkipTheBacklog(t *testing.T) {
 	slow.Test(t)

@@ -96,10 +96,26 @@ func TestDiagnose_SettingsThatBreakClients(t *testing.T) {
 		if len(found) != 1 || !strings.Contains(found[0].Description, c.words) {
 			t.Fatalf("found %s, want %q", Show(found), c.words)
 		}
+		if certain := c.change == "select"; certain != (found[0].Severity == gen.SeverityWarning) {
+			t.Errorf("%s is %s", c.words, found[0].Severity)
+		}
 		ApplyRemedy(t, conn, *found[0].Remedy)
 		if found := findingsOf(t, server.URL, "settings"); len(found) > 0 {
 			t.Fatalf("the remedy leaves %s", Show(found))
 		}
+	}
+}
+
+// The queue works if its application may write, although the database's default and an operator's role are read-only.
+func TestDiagnose_WritableRoleInReadOnlyDatabase(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	server, conn := StartOwnServer(t, nil)
+	Exec(t, conn, `create role app login; select pgqueue.grant_worker('app'); alter role app set default_transaction_read_only = off;
+		create function pgqueue.enqueue(integer, integer, integer) returns integer return 1; -- an overload must not stop the check
+		alter database `+conn.Config().Database+` set default_transaction_read_only = on`)
+	if found := findingsOf(t, server.URL, "server"); len(found) > 0 {
+		t.Errorf("found %s", Show(found))
 	}
 }
 

@@ -1,8 +1,14 @@
+{{- $around := `
+				(select * from tasks r where r.id <= f.id order by r.id desc limit f.each_side)
+				union all
+				(select * from tasks r where r.id > f.id order by r.id limit f.each_side)` -}}
+{{- $attempted := "l.at >= p_now - interval '1 hour' and (l.failed or l.status = 'SUCCESSFUL')" -}}
 -- Reports task types with at least five failures and a failure rate of at least 10% in the last hour. No index orders attempts by time, so
 -- the figures come from a sample, which has the 2,000 newest tasks of the last day. In a backlog, those may all still be waiting to run, so
 -- it also has the tasks that were created just before and after these failures:
--- - One of each type in _failing_types. Only tasks of that type count, so that other types' failures do not change its rate.
--- - The newest task of the last day that has a failed attempt, in case _failing_types has reached its limits.
+-- - The newest task of the last day that has a failed attempt.
+-- - One of each type in _failing_types that has not reached the rate so far. Only tasks of that type count. This part is chosen for its
+--   failures, so they must fill half of it, or reach the rate among the hour's successes too.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -24,26 +30,31 @@ begin
 			pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
 		from pgqueue.task t
 		where t.namespace = p_namespace
-	), failures as (
-		select f.name, f.id, v_each_side as each_side from unnest(v_names, v_ids) f (name, id)
-		union all
-		(select null, a.task_id, 1000 from pgqueue.attempt a where a.namespace = p_namespace and a.task_id >= v_day_ago
-		order by a.task_id desc limit 1)
-	), sampled as (
-		(select * from tasks r where r.id >= v_day_ago order by r.id desc limit 2000)
-		union
-		select near.*
-		from failures f
-		cross join lateral (
-			(select * from tasks r where r.id <= f.id order by r.id desc limit f.each_side)
-			union all
-			(select * from tasks r where r.id > f.id order by r.id limit f.each_side)
-		) near
-		where near.name = coalesce(f.name, near.name)
+	), newest_failure as (
+		select a.task_id as id from pgqueue.attempt a where a.namespace = p_namespace and a.task_id >= v_day_ago
+		order by a.task_id desc limit 1
+	), common as materialized (
+		select l.*
+		from (
+			(select * from tasks r where r.id >= v_day_ago order by r.id desc limit 2000)
+			union
+			select near.* from (select o.id, 1000 as each_side from newest_failure o) f cross join lateral ({{ $around }}) near
+		) l
+		where {{ $attempted }}
+	), evident as materialized (
+		select t.name from common t group by t.name having count(*) filter (where t.failed) >= greatest(5, count(*) / 10.0)
 	), attempted as materialized (
 		select l.*, l.status in ('FAILED', 'LOST') as permanent
-		from sampled l
-		where l.at >= p_now - interval '1 hour' and (l.failed or l.status = 'SUCCESSFUL')
+		from (
+			select * from common
+			union
+			select l.*
+			from (
+				select o.*, v_each_side as each_side from unnest(v_names, v_ids) o (name, id) where o.name not in (select name from evident)
+			) f
+			cross join lateral ({{ $around }}) l
+			where l.name = f.name and {{ $attempted }}
+		) l
 	)
 	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 		format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed,
@@ -77,7 +88,7 @@ begin
 		-- The estimate includes all deleted successes since the earliest sampled attempt (n.since). If these and n.attempted total less
 		-- than the sample size of 2,000, it also includes deleted successes from earlier in the last hour, up to that total.
 		select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint
-			as deleted
+			as deleted, coalesce(sum(c.tasks) filter (where c.tasks > 0), 0) as successes
 		from (
 			select s.at, s.successful as tasks
 			from pgqueue.statistic s
@@ -106,6 +117,7 @@ begin
 		limit 1
 	) e on true
 	where 10 * n.failed >= n.attempted + d.deleted
+		and (n.name in (select name from evident) or n.failed >= v_each_side or 10 * n.failed >= least(2000, n.failed + d.successes))
 	order by n.failed desc, n.name;
 end
 $$;

@@ -18,7 +18,7 @@ select 'server', 'CRITICAL', null,
 		'`alter database %I reset default_transaction_read_only`, and restart the clients.', current_database())
 from pgqueue._session_defaults('default_transaction_read_only') d
 having bool_or(d.setting::boolean) filter (where d.role_name is null) and not pg_is_in_recovery()
-	and bool_or(d.setting::boolean is not false) filter (where d.role_name is not null) is not false
+	and bool_and(d.setting::boolean is not false) filter (where d.role_name is not null) is not false
 union all
 select 'server', 'CRITICAL', null,
 	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),

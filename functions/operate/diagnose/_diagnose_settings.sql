@@ -20,7 +20,8 @@ from pg_class c
 cross join lateral pg_options_to_table(c.reloptions) o
 where c.relnamespace = 'pgqueue'::regnamespace and c.relkind = 'r' and o.option_name = 'autovacuum_enabled' and not o.option_value::boolean
 union all
-select 'settings', 'WARNING', null,
+-- The database cannot tell whether an application has a client that the last three settings break.
+select 'settings', (case s.name when 'array_nulls' then 'WARNING' else 'UNKNOWN' end)::pgqueue.severity, null,
 	format('%s is %s for role %s%s: %s', s.name, d.setting, min(d.role_name), ' and ' || nullif(count(*) - 1, 0) || ' more', s.effect),
 	format('Change it for the queue''s roles, and restart their clients: %s.', string_agg(
 		format('`alter role %I in database %I set %s = %L`', d.role_name, current_database(), s.name, s.wanted), ', ' order by d.role_name))

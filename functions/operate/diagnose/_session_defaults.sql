@@ -21,8 +21,10 @@ from (
 	select o.oid, o.rolname
 	from pg_roles o
 	where o.rolcanlogin and (not o.rolsuper or o.rolname in (current_user, session_user))
-		and (has_function_privilege(o.oid, 'pgqueue.enqueue'::text::regproc, 'execute')
-			or has_function_privilege(o.oid, 'pgqueue.claim'::text::regproc, 'execute'))
+		and exists (
+			select from pg_proc p
+			where p.pronamespace = 'pgqueue'::regnamespace and p.proname in ('enqueue', 'claim')
+				and has_function_privilege(o.oid, p.oid, 'execute'))
 	union all
 	select 0, null
 ) r
