@@ -91,7 +91,7 @@ func TestS25_SuccessorsPassOtherTasks(t *testing.T) {
 	q.limit("'k', capacity => 5")
 	first := q.load(20, onKey+", 'fairness_key', 'first'")
 	second := q.load(4, onKey+", 'fairness_key', 'second'")
-	q.load(10, onKey+", 'fairness_key', 'second', 'task_name', 'other'")
+	q.load(10, onKey+", 'fairness_key', 'second', 'task_name', 'zip'")
 	q.load(10, onKey+", 'fairness_key', 'second', 'expires_at', pgqueue._now() + interval '0.5 seconds'")
 	second = append(second, q.load(10, onKey+", 'fairness_key', 'second'")...)
 	q.blockAll()

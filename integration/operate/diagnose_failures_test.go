@@ -159,6 +159,7 @@ func TestDiagnose_FewRetriesOfOldTasks(t *testing.T) {
 	addTasks(t, q, "hook", "old", 5, "{}")
 	q.Clock.Forward(t, 48*time.Hour)
 	failTasks(t, q, "old", 5)
+	addTasks(t, q, "waiting", "other", 1000, "{}")
 	addTasks(t, q, "hook", "new", 100, "{}")
 	completeTasks(t, q, "new", 100)
 	q.ArchiveAll(t)
@@ -175,7 +176,9 @@ func TestDiagnose_FailingTypesShareTheSample(t *testing.T) {
 	q := NewFairnessEnv(t, pgtest.Alone())
 	q.Load(t, "abcdefghijklmnopqrst", 5)
 	failTasks(t, q, "default", 100)
-	addTasks(t, q, "waiting", "other", 1500, "{}")
+	addTasks(t, q, "waiting", "other", 2100, "{}")
+	addTasks(t, q, "stray", "stray", 1, "{}")
+	failTasks(t, q, "stray", 1)
 	conn := q.Session(t, ReadCommitted)
 	var found []gen.Finding
 	read := EntriesRead(t, conn, "task_pkey", func() { found = Problems(t, conn, gen.DiagnoseParams{Namespace: &q.NS}) })
