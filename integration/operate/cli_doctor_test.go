@@ -56,7 +56,7 @@ func cliDoctor(t *testing.T, bin string) {
 		"\n    -> `pgqueue --namespace shop resume mail`\n",
 		"\n    -> `select pgqueue.resume_queue('o''clock', namespace => 'default')`\n",
 		"\n    -> `pgqueue tasks --status FAILED,LOST --name spent` lists the permanently",
-		"\n       `pgqueue retry --status FAILED,LOST --name spent`.",
+		"\n       `pgqueue retry --status FAILED,LOST --name spent --skip-duplicates`.",
 		" `pgqueue pause --name spent`.",
 		" `pgqueue edit`.\n",
 		"\n    -> `pgqueue tasks --status RETRYING --name waiting` lists the waiting tasks",

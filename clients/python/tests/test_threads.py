@@ -260,8 +260,9 @@ class Threads(Queue):
             first = asyncio.create_task(asyncio.to_thread(slow))
             await in_thread(lambda: self.eventually(lambda: self.value(WAITING, key)))
             pool.pop_stats()
-            second = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
-            await in_thread(lambda: self.eventually(lambda: second.done() or has_asked_again()))
+            with patch.object(pool_overflow, "WAIT", 0.01):  # not earlier, or the first call could miss the pool
+                second = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
+                await in_thread(lambda: self.eventually(lambda: second.done() or has_asked_again()))
             has_waited = not second.done()
             self.value("select pg_advisory_unlock(%s)", key)
             await asyncio.gather(first, second)
@@ -277,7 +278,7 @@ class Threads(Queue):
         pool.open(wait=True)
         for handler in coroutine, plain:
             for max_wait in PATIENCE, 0.02:  # a call that has taken longer than that no longer makes the pool busy
-                waits = patch.multiple(pool_overflow, WAIT=0.01, MAX_WAIT=max_wait)
+                waits = patch.multiple(pool_overflow, WAIT=10, MAX_WAIT=max_wait)
                 with self.subTest(handler.__name__, max_wait=max_wait), waits, self.working(handler):
                     self.assertEqual(self.run_task(handler.__name__), max_wait == PATIENCE)
 
