@@ -144,6 +144,22 @@ func TestQ55_CountsPerState(t *testing.T) {
 	site.Get(t, "/tasks", http.StatusOK, "10,164 at the last count")
 }
 
+// A count that is not capped reads nothing of another queue's backlog.
+func TestQ55_CountOfQuietQueue(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it counts the entries that the coordinator reads")
+	e := NewEnv(t, pgtest.Alone())
+	fillBacklog(t, e, 500, 5)
+	conn := e.Session(t, ReadCommitted)
+	Exec(t, conn, "select pgqueue.enqueue('send', queue => 'quiet', namespace => $1)", e.NS)
+	read := EntriesRead(t, conn, "task_claim_idx task_pkey", func() {
+		Exec(t, conn, "select * from pgqueue.count_states(queue => 'quiet', namespace => $1)", e.NS)
+	})
+	if read == 0 || read > 20 {
+		t.Errorf("counting one task reads %d entries", read)
+	}
+}
+
 // The calls of the task list read as many index entries in a large backlog as in a smaller one.
 func TestQ55_BoundedReads(t *testing.T) {
 	slow.Test(t)
