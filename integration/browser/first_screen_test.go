@@ -152,3 +152,16 @@ func TestBrowser_TaskKeys(t *testing.T) {
 	s.shows("Cancel running…")
 	s.checkConsoleEmpty()
 }
+
+// The states move beside the list only where that leaves room for a key of ordinary length.
+func TestBrowser_KeysBesideStates(t *testing.T) {
+	s := newSite(t, asOperator)
+	s.exec("select pgqueue.enqueue('send_order_confirmation', queue => 'notifications', active_key => 'customer:4711:order:1000')")
+	for _, width := range []int64{1024, 1152, 1240, 1680} {
+		s.do("set the size", chromedp.EmulateViewport(width, 768))
+		s.open("/tasks")
+		s.expect(fmt.Sprint("the states and the key are visible at ", width), onScreen("#states .choice, #found .key"))
+		s.expect(fmt.Sprint("the key is whole at ", width), "((key) => key.scrollWidth <= key.clientWidth)(document.querySelector('#found .key'))")
+	}
+	s.checkConsoleEmpty()
+}
