@@ -48,7 +48,7 @@ func TestLoad(t *testing.T) {
 			t.Errorf("loaded: %v, with the error %v; want no change, and an error that ends with %q", loaded, err, want)
 		}
 	}
-	if loaded, err := loadWith(edited + ";\n"); !loaded || err != nil {
+	if loaded, err := loadWith(edited + `; select E'\'', $a$'$a$;`); !loaded || err != nil {
 		t.Errorf("loaded: %v, with the error %v; want the edited function", loaded, err)
 	}
 }

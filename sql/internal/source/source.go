@@ -52,7 +52,7 @@ func Render(files fs.FS) ([]Part, error) {
 	return parts, nil
 }
 
-var commentOrString = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*"|\$\$.*?\$\$`)
+var commentOrString = regexp.MustCompile(`(?s)--[^\n]*|/\*.*?\*/|\b[Ee]'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"|\$\$.*?\$\$|\$\w+\$.*?\$\w+\$`)
 
 // CheckEnd returns an error if the part's last statement would continue into the next part, where PostgreSQL would report it.
 func (p Part) CheckEnd() error {
