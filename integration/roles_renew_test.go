@@ -13,7 +13,7 @@ import (
 
 // An upgrade renews the grants while the queue is paused, so that must rewrite only the functions that roles lack, and each only once.
 func TestRenewalRewritesOnlyMissingGrants(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	e := NewEnv(t, pgtest.Alone())
 	var roles []string
 	for i, kind := range []gen.RoleKind{gen.RoleKindProducer, gen.RoleKindProducer, gen.RoleKindWorker, gen.RoleKindAdmin} {

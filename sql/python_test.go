@@ -28,6 +28,7 @@ func TestPythonPlan(t *testing.T) {
 		t.Skip("needs Python 3.10")
 	}
 	loaded, starts := mustLoad(t), append([]int{0, legacyVersion}, releases(released)...)
+	starts = slow.Size([]int{0, starts[len(starts)-1]}, starts)
 	output := command(t, "../clients/python", "python3", "-B", "-c", `import json, sys
 from worker.schema.plan import plan
 print(json.dumps({start: "".join(plan(int(start))) for start in sys.argv[1].strip("[]").split()}))`, fmt.Sprint(starts))

@@ -33,7 +33,7 @@ func TestLiteralsDoNotDependOnSettings(t *testing.T) {
 
 // A repair reads the backlog once, even if the table has never been analyzed.
 func TestRepairWithoutStatistics(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	const tasks = 40000
 	conn, loaded := newMigratedDatabase(t).connect(t), mustLoad(t)
 	execute(t, conn, `alter table pgqueue.task_live set (autovacuum_enabled = off);

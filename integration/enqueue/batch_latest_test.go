@@ -11,7 +11,7 @@ import (
 
 // B1: a batch that repeats LATEST keys leaves each key's last payload, and does not write the others.
 func TestB1_RepeatedLatestKeyIsWrittenOnce(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the coordinator does not count the pages of the shards")
 	e := NewEnv(t, pgtest.Alone())
 	conn := e.Session(t, ReadCommitted)

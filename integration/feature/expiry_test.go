@@ -324,7 +324,7 @@ func TestX7_ExpiredTasksAreFoundAndCounted(t *testing.T) {
 // Claims and maintenance each scan a backlog of expired tasks only once, even while an old snapshot prevents the removal of the tasks'
 // index entries.
 func TestX5_ExpiredBacklogIsScannedOnce(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the counters are those of one node")
 	const backlog = 2200
 	base := NewQuietFairnessEnv(t, pgtest.Alone())

@@ -23,14 +23,14 @@ import (
 // The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
 // Those beyond the sample need PGQUEUE_TEST_LONG=1.
 func TestS5_L1_J1_ProgressModel(t *testing.T) {
-	playHistories(t, slow.Size(26, 320), drawProgressHistory)
+	playHistories(t, slow.Size(8, 320), drawProgressHistory)
 }
 
 // S5, S6: the same checks, for two services that share a key.
-func TestS5_ProgressModelOfServices(t *testing.T) { playHistories(t, slow.Size(2, 24), drawServices) }
+func TestS5_ProgressModelOfServices(t *testing.T) { playHistories(t, slow.Size(1, 24), drawServices) }
 
 // S5, S25: the same checks, for tenants' keys beside a shared one.
-func TestS5_ProgressModelOfTenants(t *testing.T) { playHistories(t, slow.Size(2, 24), drawTenants) }
+func TestS5_ProgressModelOfTenants(t *testing.T) { playHistories(t, slow.Size(1, 24), drawTenants) }
 
 // S5, S25, L1: the same checks, for the first claim of a large worker.
 func TestS5_ProgressModelOfLargeClaims(t *testing.T) {

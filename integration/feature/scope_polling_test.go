@@ -16,7 +16,7 @@ import (
 // S14: workers that do not listen use a rate by following next_poll. Their polls level off as their number grows, and workers of
 // other types make no further ones.
 func TestS14_WorkersThatDoNotListen(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for _, workers := range []int{1, 80} {
 		t.Run(fmt.Sprint(workers), func(t *testing.T) {

@@ -104,7 +104,7 @@ func TestS25_SuccessorsPassOtherTasks(t *testing.T) {
 
 // S25, J1: small claims leave each tenant enough woken tasks for a large one.
 func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	t.Run("without a sweep", func(t *testing.T) {
 		b := newTwoTenants(t, 100, 200, "i % 3")
@@ -174,6 +174,9 @@ func TestS7_ClaimBesideWokenTasks(t *testing.T) {
 		var reads []int64
 		for _, woken := range []int{500, 1000} {
 			t.Run(fmt.Sprint(typeOf, " with ", woken), func(t *testing.T) {
+				if typeOf != "i % 30" {
+					slow.Long(t)
+				}
 				b := newTwoTenants(t, woken, 600, typeOf, pgtest.Alone())
 				b.rounds(2, 2)
 				blocked := explainScope(t, b.Env, "k").Waiting
@@ -203,7 +206,7 @@ func TestS22_SweepOfManyTypes(t *testing.T) {
 
 // S7: beside an old snapshot, a claim does not read the started tasks of the types that have run out.
 func TestS7_TypesThatRanOutBesideOldSnapshot(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the statistics of the rows are on the other nodes")
 	b := newTwoTenants(t, 101, 400, "i % 400 / 300", pgtest.Alone())
 	Exec(t, b.OpenTransaction(t, RepeatableRead), "select from pgqueue.task_live limit 1")

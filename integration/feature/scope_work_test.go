@@ -63,6 +63,9 @@ func TestS22_OverlappingClaims(t *testing.T) {
 		{"several keys", "'k', capacity => 8", "'resource_keys', array['k', 'own' || i]", 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "capacity" && c.name != "rate" {
+				slow.Long(t)
+			}
 			q := limitEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
 			q.lease = q.Lease(t, time.Hour)
 			q.limit(c.limit)

@@ -172,7 +172,7 @@ func TestS25_BacklogWithoutWorkersLeaves(t *testing.T) {
 
 // S25, S9: a task starts from behind a long backlog whose other key is full, also while another worker's tasks are ahead of both.
 func TestS25_TaskBehindAnotherKey(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for _, priority := range []string{"0", "5"} {
 		t.Run("of priority "+priority, func(t *testing.T) { taskBehindAnotherKey(t, priority) })
@@ -300,7 +300,7 @@ func TestS8_IdleWorkerThatDoesNotListen(t *testing.T) {
 
 // S14: a rate with a short period is reached behind the tasks of a busy worker, whether they are few or many.
 func TestS14_RateBehindABusyWorker(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for _, exports := range []int{20, 300} {
 		q := newLimitEnv(t)

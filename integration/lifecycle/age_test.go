@@ -75,7 +75,7 @@ func TestM1_LockedWindows(t *testing.T) {
 
 // M1: prune_step and diagnose do not pass the index entries of rows that were pruned long ago. A snapshot keeps those countable.
 func TestM1_PrunedRowsAreSkipped(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the counters are those of one node")
 	e, clock := NewClockEnv(t, pgtest.Alone())
 	addWindows(t, e, 300)

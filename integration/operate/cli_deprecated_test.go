@@ -10,6 +10,7 @@ import (
 	"time"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -36,6 +37,7 @@ func cliDoctorRetention(t *testing.T, bin string) {
 // cliSQLExtension checks that pgqueue sql --extension, which calls sql.Extension, writes the same control file and extension scripts as
 // pgqueue sql --files, and nothing else.
 func cliSQLExtension(t *testing.T, bin string) {
+	slow.Long(t)
 	s, all, extension := CLIWithURL(bin, ""), t.TempDir(), t.TempDir()
 	s.Run(t, "", "sql", "--files", all)
 	scripts, err := filepath.Glob(filepath.Join(all, "pgqueue--*.sql"))

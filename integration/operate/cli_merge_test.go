@@ -7,6 +7,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // Q37: the country of 40 addresses is wrong, and only the oldest has a floor.
@@ -42,6 +43,7 @@ func cliAddress(t *testing.T, bin string) {
 
 // Q37: a merge reports a scalar that it replaces, and a patch that is no object. The result is still that of the RFC.
 func cliMergeLosses(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := NewCLIEnv(t, bin)
 	const fix, whole = `{"to":{"country":"GB"}}`, "--merge is not a JSON object"
 	for i, c := range []struct{ payload, merge, want string }{

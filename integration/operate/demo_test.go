@@ -30,7 +30,7 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 
 // The demo runs as a command, both on a temporary server and on a given database.
 func TestDemoCommand(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t) // TestPages runs the demo of the README
 	t.Parallel()
 	program := CLIBinary(t)
 	t.Run("own server", func(t *testing.T) {
@@ -42,7 +42,6 @@ func TestDemoCommand(t *testing.T) {
 		}
 	})
 	t.Run("given database", func(t *testing.T) {
-		slow.Long(t) // this subtest replays all of webhooks.ndjson, without --limit
 		t.Parallel()
 		db := pgtest.New(t)
 		stdout, stderr := runDemo(t, program, []string{"DATABASE_URL=" + db.URL()}, "--json", "--file", RepoPath("cmd/pgqueue/demo/webhooks.ndjson"))

@@ -93,6 +93,9 @@ func TestDiagnose_OutageBesideOtherFailures(t *testing.T) {
 		"not prunable": {fields: once, archived: true, after: "update pgqueue.task_history set kept_for = id where namespace = $1 and queue = 'mail'"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "failed" {
+				slow.Long(t)
+			}
 			q := NewFairnessEnv(t)
 			addTasks(t, q, "mail", "mail", 1200, c.fields)
 			q.Clock.Forward(t, c.age)

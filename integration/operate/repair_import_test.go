@@ -132,6 +132,9 @@ func TestQ51_CorrectedExportRunsOnce(t *testing.T) {
 	} {
 		for way, load := range importers {
 			t.Run(name+"/"+way, func(t *testing.T) {
+				if name != "derived" && name != "both" {
+					slow.Long(t)
+				}
 				q := newImportEnv(t, cli, e, key.declaration)
 				if name == "shared" {
 					Exec(t, q.Pool, "select pgqueue.share_keys('send', 'mail', $1::text)", q.NS)
@@ -164,7 +167,7 @@ func TestQ51_CorrectedExportRunsOnce(t *testing.T) {
 }
 
 func TestQ51_ImportRepeatsNoWork(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	const webhook = "window_key_template => '{$.id}', window_key_only => true" + days

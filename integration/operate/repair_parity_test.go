@@ -58,7 +58,7 @@ func TestQ51_ReplacementEqualsCopy(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
-	for stream := range slow.Size(12, 120) {
+	for stream := range slow.Size(4, 120) {
 		t.Run(fmt.Sprint(stream), func(t *testing.T) {
 			copied := parityHistory{random: slow.Rand(t, stream), correct: correctByCopy}
 			replaced := parityHistory{random: slow.Rand(t, stream), correct: correctInSQL}
@@ -286,7 +286,7 @@ func TestQ51_ReplaceOriginals(t *testing.T) {
 
 // Q52: each round repairs every failed task again, after it has corrected the newest.
 func TestQ52_CorrectionWinsInEveryRound(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	const failed = "--name send --status FAILED"

@@ -45,7 +45,7 @@ func TestSettings_TurkishCronNames(t *testing.T) {
 }
 
 func TestSettings_ClientEncoding(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e := NewEnv(t, RealClock, pgtest.Private())
 	conn := ConnectPlain(t, e.DB.URL())
@@ -79,7 +79,7 @@ func findingsOf(t *testing.T, url, check string) (found []gen.Finding) {
 }
 
 func TestDiagnose_SettingsThatBreakClients(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, conn := StartOwnServer(t, map[string]string{"array_nulls": "off"})
 	database := conn.Config().Database
@@ -108,7 +108,7 @@ func TestDiagnose_SettingsThatBreakClients(t *testing.T) {
 
 // The queue works if its application may write, although the database's default and an operator's role are read-only.
 func TestDiagnose_WritableRoleInReadOnlyDatabase(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, conn := StartOwnServer(t, nil)
 	Exec(t, conn, `create role app login; select pgqueue.grant_worker('app'); alter role app set default_transaction_read_only = off;

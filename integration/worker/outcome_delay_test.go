@@ -160,6 +160,7 @@ func TestL46_BacklogSharesWrites(t *testing.T) {
 // L44, L46: a delayed outcome does not borrow the connection for claims. It would delay the next claim, and the worker would have to open
 // another connection just when the server becomes slow.
 func TestL46_DelayedOutcomesHaveTheirOwnConnection(t *testing.T) {
+	slow.Long(t)
 	t.Parallel()
 	InBubble(t, func(t *testing.T, h *ClientEnv) {
 		h.Exec(t, "select pgqueue.enqueue('timed', '900', run_after => pgqueue._now() - interval '1 minute') from generate_series(1, 20)")

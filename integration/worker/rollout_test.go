@@ -15,7 +15,7 @@ import (
 
 // Each release of the shop is rolled out, rolled back and rolled out again, while replicas of both releases restart in random order.
 func TestD12_Rollout(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t)
 	first, last := slow.Size(prepared, original), slow.Size(switched, cleaned)

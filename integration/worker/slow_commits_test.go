@@ -33,6 +33,9 @@ func TestL45_FewCommitsNotify(t *testing.T) {
 		{"outcomes of sequences", 1, 2, 100, 8, "enqueue('job', '{}', sequence_key => ($1 % 8)::text, namespace => $2)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.name != "one queue" {
+				slow.Long(t)
+			}
 			namespace := func(i int) string { return fmt.Sprint(c.name, i%c.namespaces) }
 			ran := make(chan struct{}, tasks)
 			for i := range c.workers {
@@ -80,7 +83,7 @@ func TestL45_FewCommitsNotify(t *testing.T) {
 
 // L45: polling would delay the next batch, so the workers that one batch fills must not take each other for slow commits.
 func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	server, admin := StartOwnServer(t, map[string]string{"synchronous_standby_names": "absent", "synchronous_commit": "local"})
 	// Each worker has a queue of its own, with an idle peer to notify, and enough late tasks that its next poll tests the lock.
@@ -140,7 +143,7 @@ func TestL45_WorkersThatFillUpAreNotSlowCommits(t *testing.T) {
 
 // Reading the lock table holds up other sessions for longer on a large server, so only some of the polls that would do it do.
 func TestL45_LargeServerTestsTheLockLessOften(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	const polls = 100
 	_, admin := StartOwnServer(t, map[string]string{"max_connections": "5000"})
