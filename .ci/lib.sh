@@ -232,8 +232,7 @@ run_tests() {
 	return $status
 }
 
-# two_at_once COMMAND ARG...: runs COMMAND for each ARG in its own process, two at a time, because the tests mostly wait for locks. The
-# outputs are not interleaved.
+# two_at_once COMMAND ARG...: runs COMMAND for each ARG in its own process, two at a time. The outputs are not interleaved.
 two_at_once() {
 	local command=$1 arg logs failed=()
 	shift

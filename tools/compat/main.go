@@ -1,6 +1,6 @@
 // Command compat fails if the working tree breaks the interface of a release: its Go API, SQL functions, CLI or web routes.
 //
-//	compat ROOT
+//	compat [-newest] ROOT
 //
 // It builds each commit listed in releases.txt from the git history of ROOT and compares it with the working tree, so there is no snapshot
 // to update. It installs each version's schema in a new database, using psql, so PGHOST and the other libpq environment variables select
@@ -9,6 +9,7 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,17 +19,19 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: compat ROOT")
+	newest := flag.Bool("newest", false, "compare only with the newest release, which has passed this check against the earlier ones")
+	flag.Parse()
+	if flag.NArg() != 1 {
+		fmt.Fprintln(os.Stderr, "usage: compat [-newest] ROOT")
 		os.Exit(2)
 	}
-	if err := check(os.Args[1]); err != nil {
+	if err := check(flag.Arg(0), *newest); err != nil {
 		fmt.Fprintln(os.Stderr, "compat:", err)
 		os.Exit(1)
 	}
 }
 
-func check(root string) (err error) {
+func check(root string, newest bool) (err error) {
 	if root, err = filepath.Abs(root); err != nil {
 		return err
 	}
@@ -38,6 +41,9 @@ func check(root string) (err error) {
 	}
 	if len(releases) == 0 {
 		return errors.New("releases.txt lists no release")
+	}
+	if newest {
+		releases = releases[len(releases)-1:]
 	}
 	work, err := os.MkdirTemp("", "pgqueue-compat-")
 	if err != nil {
