@@ -129,6 +129,10 @@ linters:
     # One hidden exclusion list would undo the deliberate one above.
     presets: []
     rules:
+      # This check does not know that testing.TB's Fatal never returns. govet's nilness finds the real mistakes.
+      - linters:
+          - staticcheck
+        text: SA5011
       # Tests throw errors of clean-up away.
       - path: (_test\.go$|^integration/internal/fixture/)
         linters:
