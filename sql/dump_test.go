@@ -96,7 +96,7 @@ func TestU2_EveryDumpRestores(t *testing.T) {
 		"no privileges":           {dumps: []string{"--no-acl"}, remedy: noPrivileges},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "plain" && name != "data only" {
+			if name != "plain" {
 				slow.Long(t)
 			}
 			t.Parallel()
@@ -137,7 +137,7 @@ func wantVersionRows(t testing.TB, conn *pgx.Conn) {
 // U2: an upgrade determines the installed version from the system catalogs. It cannot rely on the rows of schema_migration and
 // schema_compatibility, because a restore or replication can delete, duplicate or change them.
 func TestU2_VersionComesFromTablesNotRows(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	newest := len(mustLoad(t))
 	const remove = "delete from pgqueue.schema_migration; delete from pgqueue.schema_compatibility"
@@ -151,9 +151,6 @@ func TestU2_VersionComesFromTablesNotRows(t *testing.T) {
 		{newest, remove, ""}, {newest, "insert into pgqueue.schema_migration values (4)", "rows copied from schema 4"},
 	} {
 		t.Run(fmt.Sprint(test.version, " ", test.damage), func(t *testing.T) {
-			if test.version != 13 || test.warning == "" {
-				slow.Long(t)
-			}
 			t.Parallel()
 			s := newDatabase(t)
 			conn := s.connect(t)

@@ -24,7 +24,7 @@ import (
 const advisoryLocks = "select count(*) from pg_locks l join pg_database d on d.oid = l.database where l.locktype = 'advisory' and d.datname = current_database()"
 
 func TestMigrateNamesTheHolderOfItsLock(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	s := newDatabase(t)
 	conn, holder := s.connect(t), s.connect(t)
@@ -119,7 +119,7 @@ func TestMigrateThroughATransactionPooler(t *testing.T) {
 }
 
 func TestMigrateRejectsAPoolOfOne(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	defer func(old time.Duration) { poolerTimeout = old }(poolerTimeout)
 	poolerTimeout = 500 * time.Millisecond
 	s := newDatabase(t)

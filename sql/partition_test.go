@@ -8,7 +8,7 @@ import (
 )
 
 func TestPartitioningKeepsTasksVisible(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	conn := newDatabase(t).connect(t)
 	mustMigrate(t, conn, mustLoad(t)[:4])

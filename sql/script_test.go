@@ -102,7 +102,7 @@ func TestInstallMethodsGiveTheSameSchema(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "psql" && name != "tern" && name != "extension" {
+			if name != "psql" {
 				slow.Long(t)
 			}
 			t.Parallel()

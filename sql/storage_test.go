@@ -30,7 +30,7 @@ func TestVacuumDoesNotTruncate(t *testing.T) {
 }
 
 func TestUpgradeKeepsStorageOptions(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	loaded, conn := mustLoad(t), newDatabase(t).connect(t)
 	mustMigrate(t, conn, loaded[:4])

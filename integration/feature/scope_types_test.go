@@ -122,7 +122,7 @@ func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
 
 // J1: the later tasks that the sweep has woken for another worker do not stand in for a claim's older ones.
 func TestJ1_OrderBesideTasksWokenForAnotherWorker(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	q := newLimitEnv(t)
 	q.limit("'k', capacity => 150")

@@ -184,7 +184,7 @@ func TestS8_UnrecordedWaitLists(t *testing.T) {
 
 // S5, S9: outcomes alone keep tasks with several keys going, in whatever order the keys become free.
 func TestS9_WaitListsDoNotWaitForEachOther(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	base, random := newLimitEnv(t), slow.Rand(t, 1)
 	sets := []string{"a", "b", "c", "a,b", "b,a", "b,c", "c,a", "a,b,c"}

@@ -41,7 +41,7 @@ func (q limitEnv) finish(ids []uuid.UUID) {
 
 // S25, S22: a worker gets its tasks from behind a backlog of another type, whose worker is busy. Only those tasks are written.
 func TestS25_TaskBehindAnotherType(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	base := newCountingEnv(t)
 	for name, c := range map[string]struct {

@@ -35,7 +35,7 @@ func TestE7_SuspendedTasksAreBlockedAndRunNowEndsOnlySleeps(t *testing.T) {
 }
 
 func TestStepsInCLIAndUI(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	ui := e.UI(t, pgqueueui.Options{AllowWrite: true})

@@ -212,7 +212,7 @@ func TestDifferencesAreReported(t *testing.T) {
 }
 
 func TestStepThatGoesAway(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	spec := Spec{Sessions: []Session{{Name: "a", Steps: []Step{
 		{Name: "error", Do: func(context.Context, *pgx.Conn) error { return errors.New("plain") }},

@@ -120,7 +120,7 @@ func TestM1_TaskBelowThePruneBound(t *testing.T) {
 
 // M1: however many resource keys are in use, a pass reaches the unused ones behind them. Maintenance then pauses again.
 func TestM1_ManyResourceKeys(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for name, maintain := range map[string]func(*testing.T, *Env){
 		"maintain_all": func(t *testing.T, e *Env) { Exec(t, e.Pool, "call pgqueue.maintain_all(namespace => '"+e.NS+"')") },

@@ -1,9 +1,14 @@
 package model_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/slow"
+)
 
 // Z12: the model allows await_children to be refused only where the database must refuse it. Generated histories rarely get there.
 func TestAwaitCycle(t *testing.T) {
+	slow.Long(t)
 	if *schemaFile != "" {
 		t.Skip("needs the current schema")
 	}

@@ -12,6 +12,7 @@ import (
 
 // Q37: the country of 40 addresses is wrong, and only the oldest has a floor.
 func cliAddress(t *testing.T, bin string) {
+	slow.Long(t)
 	s, e := NewCLIEnv(t, bin)
 	Exec(t, e.Pool, `select pgqueue.enqueue('label', jsonb_strip_nulls(jsonb_build_object(
 			'order', 9007199254740993, 'note', repeat('x', 90),

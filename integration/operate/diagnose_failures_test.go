@@ -16,7 +16,7 @@ import (
 // When diagnose computes the failure rate, it counts successful tasks that have already been deleted. It limits how many older successes it
 // counts, so that thousands of them cannot hide a recent outage.
 func TestDiagnose_FailureRateCountsDeletedSuccesses(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	q := NewFairnessEnv(t)
 	q.KeepNothing(t, "")

@@ -11,7 +11,7 @@ import (
 
 // L5, A16: tasks are reclaimed, and a busy key gives the race error, although the schema's owner cannot see the server's locks.
 func TestL5_HiddenLocks(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the privileges of the catalog are local to a node")
 	t.Parallel()
 	e := OwnedByRole(t)

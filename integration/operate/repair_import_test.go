@@ -306,7 +306,7 @@ func TestQ51_LinkedOriginalIsRefused(t *testing.T) {
 }
 
 func TestQ51_DiscardedReplacementDoesNotCount(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	q := newImportEnv(t, cli, e, "")

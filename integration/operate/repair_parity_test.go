@@ -161,7 +161,7 @@ func (h *parityHistory) record() {
 }
 
 func TestQ51_ReplaceOriginals(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	const export, inOrder = "export --with-origin", `, "sequence_key": "s"`

@@ -109,7 +109,7 @@ func TestFallsBackToLocalServer(t *testing.T) {
 }
 
 func TestVariablesChooseServer(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		variable, want string

@@ -16,7 +16,7 @@ import (
 
 // L45: on a server whose commits take 10 ms, few of them notify. Otherwise there would be at least one for each task.
 func TestL45_FewCommitsNotify(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	const tasks = 480
 	server, admin := StartOwnServer(t, map[string]string{
@@ -33,9 +33,6 @@ func TestL45_FewCommitsNotify(t *testing.T) {
 		{"outcomes of sequences", 1, 2, 100, 8, "enqueue('job', '{}', sequence_key => ($1 % 8)::text, namespace => $2)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name != "one queue" {
-				slow.Long(t)
-			}
 			namespace := func(i int) string { return fmt.Sprint(c.name, i%c.namespaces) }
 			ran := make(chan struct{}, tasks)
 			for i := range c.workers {

@@ -156,7 +156,7 @@ func TestRestart(t *testing.T) {
 }
 
 func TestStartFailures(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	dir := sharedDir(t)
 	_, err := StartTemporary(t.Context(), Options{Dir: dir, Settings: map[string]string{"max_connections": "many"}})
@@ -259,7 +259,7 @@ func TestOpenSharesOneServer(t *testing.T) {
 }
 
 func TestOpenRecovers(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	dir := sharedDir(t)
 	// Create the incomplete data directory that a killed initdb would leave behind.

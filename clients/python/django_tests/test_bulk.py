@@ -4,7 +4,7 @@ import random
 
 from api import MODULE, task_enqueued
 from django.db import transaction
-from django.test import TestCase, TransactionTestCase, override_settings
+from django.test import TestCase, TransactionTestCase, override_settings, tag
 from pgqueue.django import enqueue_many
 from pgqueue.django.testing import pending_tasks
 from shop.tasks import echo, once, reindex
@@ -51,6 +51,7 @@ class Bulk(TestCase):
 
 
 class Rejection(TransactionTestCase):
+    @tag("slow")
     def test_stores_nothing(self) -> None:
         calls = [([], {}), (["x" * 2**21], {})]
         self.assertRaisesMessage(ValueError, "item 2", enqueue_many, echo, calls)

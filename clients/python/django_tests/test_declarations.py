@@ -6,7 +6,7 @@ from zoneinfo import ZoneInfo, available_timezones
 from django.apps import apps
 from django.core.management import CommandError, call_command
 from django.db.models.signals import post_migrate
-from django.test import TestCase
+from django.test import TestCase, tag
 from pgqueue import InvalidKeyError
 from pgqueue.django.testing import pending_tasks, run_tasks
 from shop import tasks
@@ -41,6 +41,7 @@ class Schedules(TestCase):
         times = sql("select array_agg(to_char(next_at at time zone 'UTC', 'HH24:MI')) from pgqueue.list_schedules()")
         self.assertEqual(times, ["01:30", "22:00"])
 
+    @tag("slow")
     def test_every_time_zone_of_a_project(self) -> None:
         """Each name without a region, such as CET, in winter and in summer."""
         names = {name for name in available_timezones() if "/" not in name} - {"Factory", "localtime"}

@@ -10,7 +10,7 @@ from unittest.mock import patch
 
 from api import task_finished, task_started
 from django.db import connection, transaction
-from django.test import TransactionTestCase
+from django.test import TransactionTestCase, tag
 from shop import careless, leftovers
 from shop.models import Order
 from support import connect, drain, options, sql, start
@@ -46,6 +46,7 @@ class SessionsAndLeftovers(TransactionTestCase):
         self.enterContext(options(MAX_ATTEMPTS=1))
         self.max_age = 0 if connection.pool else 600
 
+    @tag("slow")
     def test_writes_survive_every_leftover(self) -> None:
         Order.objects.create(pk=-1)
         careless.collect_quickly.enqueue()
@@ -72,6 +73,7 @@ class SessionsAndLeftovers(TransactionTestCase):
         self.assertEqual(sql(successful), leftovers.TASKS, seed)
         self.assertEqual(Order.objects.filter(pk__gte=0).count(), leftovers.TASKS, seed)
 
+    @tag("slow")
     def test_ordinary_tasks_share_their_connections(self) -> None:
         for n in range(100):
             careless.ordinary.enqueue(n)

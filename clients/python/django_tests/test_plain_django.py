@@ -39,6 +39,7 @@ class SessionsAsInDjango(TransactionTestCase):
         for task in TASKS:
             self.compare(task, 1, 1)
 
+    @tag("slow")
     def test_as_many_as_the_pool_has_connections(self) -> None:
         for task in TASKS:
             self.compare(task, 4, 4)

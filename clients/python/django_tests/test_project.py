@@ -57,6 +57,7 @@ class Databases(TransactionTestCase):
     databases = "__all__"
 
     @options(DATABASE="other")
+    @tag("slow")
     def test_moving_the_queue(self) -> None:
         """Django has recorded the app's migrations in this database, although they did nothing there."""
         with override_settings(DATABASE_ROUTERS=[NoMigrations()]):

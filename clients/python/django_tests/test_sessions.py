@@ -32,6 +32,7 @@ class Sessions(TransactionTestCase):
             self.assertEqual(result.errors, [])
         return [result.return_value[0] for result in results]
 
+    @tag("slow")
     def test_max_age(self) -> None:
         if connection.pool:
             self.skipTest("Django refuses CONN_MAX_AGE beside a pool")

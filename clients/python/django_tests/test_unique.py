@@ -189,6 +189,7 @@ class Serializable(RepeatableRead):
 
 @tag("once")
 class Processes(TransactionTestCase):
+    @tag("slow")
     def test_same_tasks(self) -> None:
         """The full size is PRODUCERS=8 UNIQUE_TASKS=1000."""
         size = int(os.environ.get("UNIQUE_TASKS", 40))

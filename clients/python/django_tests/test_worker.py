@@ -96,6 +96,7 @@ class Running:
             self.finish(result := tasks.renamed.enqueue())
         self.assertEqual((result.return_value, result.attempts, len(logs.records)), ("wrapped", 1, 2))
 
+    @tag("slow")
     def test_transactions_of_functions_and_coroutines_include_the_orm(self) -> None:
         for way in "step", "completion", "atomic", "async":
             with self.subTest(way):
@@ -190,6 +191,7 @@ class Worker(Running, TransactionTestCase):
         self.assertEqual((Order.objects.count(), sql("select sum(attempt) from pgqueue.task")), (3, 3))
 
     @tag("once")
+    @tag("slow")
     def test_max_tasks_drains_beside_a_long_task(self) -> None:
         long = tasks.read_line.using(priority=1).enqueue()
         for pk in range(3):

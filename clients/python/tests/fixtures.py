@@ -17,6 +17,7 @@ from worker.connector import parse
 
 URL = os.environ["DATABASE_URL"]
 PATIENCE = 60  # seconds
+long = unittest.skipUnless(os.environ.get("PGQUEUE_TEST_LONG") == "1", "long: set PGQUEUE_TEST_LONG=1")
 logging.getLogger("pgqueue").addHandler(logging.NullHandler())
 
 

@@ -14,7 +14,7 @@ from unittest.mock import PropertyMock, patch
 import psycopg
 
 import worker as pgqueue
-from fixtures import URL
+from fixtures import URL, long
 from relay import Relayed
 from worker.database import Database
 from worker.lease import Lease
@@ -110,6 +110,7 @@ class Direct(Calls):
             self.assertEqual(self.leases(), 1)
 
 
+@long
 class DirectWithPsycopg2(Direct):
     driver = "psycopg2"
 
@@ -246,6 +247,7 @@ class Pooled(Calls):
             self.assertEqual(pooled.execute("select name from pg_prepared_statements").fetchall(), [])
 
 
+@long
 class UndetectedPooler(Pooled):
     def setUp(self):
         super().setUp()

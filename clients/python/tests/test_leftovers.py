@@ -16,7 +16,7 @@ import psycopg2.extras
 
 import leftovers
 import worker as pgqueue
-from fixtures import PATIENCE, Queue, configure_django
+from fixtures import PATIENCE, Queue, configure_django, long
 from worker import drivers
 
 PID = "select pg_backend_pid()"
@@ -224,6 +224,7 @@ class Leftovers(Writes):
                 self.assertEqual((self.outcome()[0], self.state(task_id), self.rows()), (status, f"{status} 1", rows))
 
 
+@long
 class Psycopg2Leftovers(Leftovers):
     driver = "psycopg2"
 
@@ -248,6 +249,7 @@ class Streams(Writes):
                 self.assertRegex(str(error), "still in use")
 
 
+@long
 class DjangoPool(Writes):
     def test_writes_survive_every_leftover(self):
         kinds = leftovers.of_driver("psycopg")

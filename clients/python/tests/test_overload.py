@@ -7,7 +7,7 @@ from contextlib import ExitStack, closing, suppress
 from types import SimpleNamespace
 from unittest.mock import patch
 
-from fixtures import PATIENCE, Queue
+from fixtures import PATIENCE, Queue, long
 from relay import Relayed
 from worker import Config
 from worker.database import Database
@@ -19,6 +19,7 @@ HEARTBEAT = "pgqueue.heartbeat"
 RUNS = "select max(lease_number) from pgqueue.task where namespace = %s"
 
 
+@long
 class Heartbeats(Relayed):
     def setUp(self):
         super().setUp()
@@ -149,6 +150,7 @@ class Connections(Queue):
         self.assertTrue(self.pid())
 
 
+@long
 class ConnectionsWithPsycopg2(Connections):
     driver = "psycopg2"
 
