@@ -263,7 +263,7 @@ func TestUpgradeKeepsUsersObjects(t *testing.T) {
 // Every public function gets the upgrade barrier (see script/barrier.sql). The upgrade also parses every function's signature correctly, so
 // it does not drop and recreate functions whose signature is unchanged.
 func TestUpgradeParsesEveryFunction(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	conn := newMigratedDatabase(t).connect(t)
 	const functions = "select coalesce(string_agg(proname || ' ' || oid, E'\n' order by oid), '') from pg_proc where pronamespace = 'pgqueue'::regnamespace"

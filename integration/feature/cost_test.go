@@ -167,10 +167,10 @@ func TestS17_Charges(t *testing.T) {
 
 // The clock moves only when the workers are idle, and then to the time that wake_step asks for.
 func TestS17_EightWorkers(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	const rate, per = 5_000_000, time.Second
-	periods := slow.Size(3, 10)
+	const periods = 10
 	costCases(t, map[string]func(*testing.T, costEnv){"random costs": func(t *testing.T, q costEnv) {
 		q.rate("llm", rate, per)
 		random := slow.Rand(t, 0)

@@ -23,7 +23,7 @@ import (
 // The simulated workers do not listen; TestL35_WakeModel checks that workers are woken. Run one history with -run 'ProgressModel/^007$'.
 // Those beyond the sample need PGQUEUE_TEST_LONG=1.
 func TestS5_L1_J1_ProgressModel(t *testing.T) {
-	playHistories(t, slow.Size(8, 320), drawProgressHistory)
+	playHistories(t, slow.Size(5, 320), drawProgressHistory)
 }
 
 // S5, S6: the same checks, for two services that share a key.

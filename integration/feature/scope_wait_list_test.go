@@ -188,7 +188,7 @@ func TestS9_WaitListsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	base, random := newLimitEnv(t), slow.Rand(t, 1)
 	sets := []string{"a", "b", "c", "a,b", "b,a", "b,c", "c,a", "a,b,c"}
-	for range slow.Size(4, 40) {
+	for range 40 {
 		q := limitEnv{Env: base.NewNamespace(), t: t, clock: base.clock}
 		q.lease = q.Lease(t, time.Hour)
 		var running []gen.ClaimedTask

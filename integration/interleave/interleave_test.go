@@ -43,7 +43,7 @@ func race(orders ...Order) Spec {
 }
 
 func TestUniqueRace(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	serializationFailure := map[Isolation]string{RepeatableRead: "40001", Serializable: "40001"}
 	spec := race(

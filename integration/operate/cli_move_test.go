@@ -27,7 +27,7 @@ var movedTasks = flag.Int("move-tasks", 2600, "tasks in TestMoveWhileWorkersRun,
 // Moving tasks to another queue with "pgqueue change" shows its progress, and can be interrupted and run again. No task is lost or
 // duplicated, although workers are running tasks from both queues during the move.
 func TestMoveWhileWorkersRun(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	NotOnCitus(t, "the test holds the command with a trigger")
 	t.Parallel()
 	s, e := NewCLIEnv(t, CLIBinary(t))

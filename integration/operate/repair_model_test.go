@@ -25,9 +25,9 @@ var firstIncident = flag.Int("first-incident", 1, "the first seed of TestRepairM
 // The files repair_model_*_test.go have the producer, the worker, the operator and the checks. A seed fixes all their choices, but not the
 // order of IDs within a batch, so repeat a failure with -count. Pass -long N for N times as many seeds.
 func TestRepairModel(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
-	for i := range slow.Size(4, 30) * *Long {
+	for i := range 30 * *Long {
 		seed := *firstIncident + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newIncident(t, uint64(seed))

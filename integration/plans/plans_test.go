@@ -165,7 +165,10 @@ func TestPlans(t *testing.T) {
 				raised = drainedPasses
 			}
 			t.Run("cached", func(t *testing.T) { cached.check(t, scenarios, names, raised) })
-			t.Run("fresh", func(t *testing.T) { connect(t, db).check(t, scenarios, names, raised) })
+			t.Run("fresh", func(t *testing.T) {
+				slow.Long(t)
+				connect(t, db).check(t, scenarios, names, raised)
+			})
 		})
 	}
 }

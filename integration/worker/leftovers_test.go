@@ -227,7 +227,7 @@ func TestL42_LeftoversOfStepSQL(t *testing.T) {
 
 // L42: ordinary steps reuse their connections, also if they enqueue and call Guard, and through the application's own wrapper.
 func TestL42_OrdinaryStepsShareConnections(t *testing.T) {
-	slow.Test(t)
+	slow.Long(t)
 	t.Parallel()
 	r := newStepRunner(t, NewClientEnv(t, pgtest.Private()), 4)
 	var mu sync.Mutex

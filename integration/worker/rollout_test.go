@@ -18,7 +18,7 @@ func TestD12_Rollout(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t)
-	first, last := slow.Size(prepared, original), slow.Size(switched, cleaned)
+	first, last := original, cleaned
 	r := &rollout{
 		e: e, clock: clock, random: slow.Rand(t, 0), now: time.Now().Truncate(time.Minute), inForce: first,
 	}
