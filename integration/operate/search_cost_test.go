@@ -92,8 +92,9 @@ func TestQ55_LaterPagesSkipTheBacklog(t *testing.T) {
 	})
 
 	// The task at the cursor is postponed without ever having run.
-	want = Value[[]pgqueue.TaskID](t, e.Pool, "select array[$1::uuid, $2]", want[0], oldest[0])
-	Exec(t, e.Pool, "update pgqueue.task_live set attempt = 0, lease_number = 0, requeued_at = null, run_after = 'epoch' where namespace = $1 and id = any ($2)", e.NS, want)
+	want = []pgqueue.TaskID{want[0], oldest[0]}
+	Exec(t, e.Pool, `update pgqueue.task_live set attempt = 0, lease_number = 0, requeued_at = null, run_after = 'epoch'
+		where namespace = $1 and id in ($2, $3)`, e.NS, want[0], want[1])
 	search("'{DUE}', max_tasks => 1", func(id pgqueue.TaskID) {
 		Exec(t, e.Pool, "select pgqueue.change_tasks(array[$2::uuid], delay => $3, namespace => $1)", e.NS, id, time.Hour)
 	})
