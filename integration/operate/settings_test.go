@@ -18,7 +18,11 @@ func TestSettings_LegacyLiterals(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t, pgtest.Private())
 	conn := ConnectPlain(t, e.DB.URL())
-	Exec(t, conn, "set standard_conforming_strings = off; set array_nulls = off")
+	Exec(t, conn, "set array_nulls = off")
+	// Later versions refuse to turn it off.
+	if Value[int](t, conn, "select current_setting('server_version_num')::integer") < 190000 {
+		Exec(t, conn, "set standard_conforming_strings = off")
+	}
 	Exec(t, conn, "select pgqueue.declare_scope('tenant:1', 2), pgqueue.enqueue('t', resource_keys => '{tenant:1}')")
 	Exec(t, conn, `select pgqueue.fail(id, lease_number, 'HTTP 503 for order 42')
 		from pgqueue.claim(pgqueue.open_lease('w', codec_keys => '{k}'))`)
