@@ -38,7 +38,7 @@ insert into reason (calls, things, kind, why) values
 		'Reads a count or a sample for each queue and type'),
 	('queue_stats|queue_activity|count_waiting|count_blocked|list_fairness_keys|list_counters|metrics', '.', 'needed',
 		'Counts the tasks that are not archived, because a counter would make enqueues wait for each other. A sequential scan also reads the pages that archiving has emptied'),
-	('count_states', '.', 'capped', 'Reads up to 2,000 tasks of each kind, and a count for each queue and type'),
+	('count_states', '.', 'capped', 'Reads up to 2,000 tasks of each kind, or all of a namespace with at most 10,000, and a count for each queue and type'),
 	('list_upcoming', 'queues|priorit|fairness', 'capped', 'Merges up to 10,000 combinations of queue, priority and fairness key'),
 	('list_upcoming', :'pending', 'needed', 'Reads little but index pages, so one more index level nearly doubles them'),
 	('wake_step', 'open leases', 'needed', 'Reads the leases to find the kinds of workers from which a wait list may hide tasks'),
