@@ -130,7 +130,8 @@ linters:
     presets: []
     rules:
       # This check does not know that testing.TB's Fatal never returns. govet's nilness finds the real mistakes.
-      - linters:
+      - path: (_test\.go$|^integration/|^pgqueue/pgqueuetest/)
+        linters:
           - staticcheck
         text: SA5011
       # Tests throw errors of clean-up away.
