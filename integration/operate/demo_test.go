@@ -30,7 +30,7 @@ func runDemo(t *testing.T, program string, env []string, args ...string) (stdout
 
 // The demo runs as a command, both on a temporary server and on a given database.
 func TestDemoCommand(t *testing.T) {
-	slow.Long(t) // TestPages runs the demo of the README
+	slow.Long(t)
 	t.Parallel()
 	program := CLIBinary(t)
 	t.Run("own server", func(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 
 // Each release of the shop is rolled out, rolled back and rolled out again, while replicas of both releases restart in random order.
 func TestD12_Rollout(t *testing.T) {
-	slow.Long(t)
+	slow.Test(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t)
-	first, last := original, cleaned
+	first, last := slow.Size(prepared, original), slow.Size(switched, cleaned)
 	r := &rollout{
 		e: e, clock: clock, random: slow.Rand(t, 0), now: time.Now().Truncate(time.Minute), inForce: first,
 	}

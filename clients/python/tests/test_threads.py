@@ -21,7 +21,7 @@ from psycopg_pool import PoolTimeout
 
 import leftovers
 import worker as pgqueue
-from fixtures import PATIENCE, Queue, configure_django, long
+from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
 from worker.patches import pool_overflow
 from worker.patches.django_reuse import blocks_others
@@ -46,7 +46,6 @@ def rows():
             yield row[0]
 
 
-@long
 class Threads(Queue):
     def setUp(self):
         super().setUp()

@@ -68,7 +68,7 @@ func wantNoSessions(t *testing.T, db *pgtest.DB) {
 }
 
 func TestRun(t *testing.T) {
-	slow.Long(t) // TestPages runs the demo of the README
+	slow.Test(t)
 	t.Parallel()
 	db := pgtest.New(t, pgtest.Private())
 	var out strings.Builder
