@@ -68,12 +68,6 @@ const (
 // written.
 func (r *run) hasResourceKeys() bool { return r.ResourceKeys != nil }
 
-// closesKeys reports whether the handler has asked to close a resource key.
-func (r *run) closesKeys() bool { return r.err != nil && errors.As(r.err, new(closes)) }
-
-// waited returns how long the task had been due when it was claimed.
-func (r *run) waited() time.Duration { return r.ClaimedAt.Sub(r.RunAfter) }
-
 // mayHaveCrashed reports whether the task may have been running in a worker that crashed. That is possible if this is not its first
 // attempt. A crash does not use up an attempt of a batched task, so for such a task it is also possible if this is not its first claim.
 //
@@ -184,7 +178,7 @@ func (w *Worker) queueOutcome(r *run, cause error) {
 	if w.observer == nil {
 		r.dropPayload()
 	}
-	w.outcomes.add(r, w.backlogDelay(r))
+	w.outcomes.add(r)
 }
 
 // dropPayload clears the run's payload and metadata, so that their memory can be freed while its outcome waits to be written.

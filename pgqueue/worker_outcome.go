@@ -40,7 +40,7 @@ func (o *outcomeWriter) byKind(runs []*run) []outcomeBatch {
 		case IsSnooze(r.err):
 			kind = snoozed
 		}
-		if r.closesKeys() {
+		if kind >= failed && errors.As(r.err, new(closes)) {
 			kind += closesKeyOffset
 		}
 		batches[kind].runs = append(batches[kind].runs, r)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,6 +13,10 @@ import (
 )
 
 const (
+	// maxOutcomes is how many outcomes may be queued for the next write before handlers block.
+	maxOutcomes = 1000
+	// outcomeDelay is how long the writer waits for more outcomes after the first one arrives, so that it can write them together.
+	outcomeDelay = time.Millisecond
 	// minLockPause and maxLockPause bound how long the writer waits before it retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
 	maxLockPause = time.Second
@@ -22,11 +27,15 @@ const (
 // outcomeWriter writes the outcomes of runs to the database in batches. Outcomes that arrive during one write are collected for the next.
 // Outcomes that would have to wait for a lock are set aside and retried between batches, so that they do not delay the rest.
 type outcomeWriter struct {
-	*outcomeQueue
-
 	w       *Worker
 	delayed []*outcomeBatch // the batches to retry, ordered by due time; used only by the write method
 	written chan struct{}   // closed when the write method returns
+
+	mu       sync.Mutex
+	pending  []*run
+	notFull  *sync.Cond // broadcast when the writer has taken the pending outcomes
+	signal   signal     // wakes the writer; notified by addNow and flush, and by add when pending becomes nonempty or full
+	flushing bool       // set by flush; add then drops the outcomes of handlers that outlive the shutdown
 }
 
 // outcomeBatch holds runs with the same kind of outcome, such as success or failure, so that one statement can write them all.
@@ -42,13 +51,46 @@ type outcomeBatch struct {
 }
 
 func newOutcomeWriter(w *Worker) *outcomeWriter {
-	return &outcomeWriter{outcomeQueue: newOutcomeQueue(), w: w, written: make(chan struct{})}
+	o := &outcomeWriter{w: w, signal: newSignal(), written: make(chan struct{})}
+	o.notFull = sync.NewCond(&o.mu)
+	return o
+}
+
+// add queues a handler's outcome for writing. It blocks while maxOutcomes are pending, and drops the outcome if flush has been called.
+func (o *outcomeWriter) add(r *run) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for len(o.pending) >= maxOutcomes && !o.flushing {
+		o.notFull.Wait()
+	}
+	if o.flushing {
+		return
+	}
+	o.pending = append(o.pending, r)
+	if n := len(o.pending); n == 1 || n == maxOutcomes {
+		o.signal.notify()
+	}
+}
+
+// addNow queues the outcomes of runs for writing. Unlike add, it does not block when maxOutcomes are already pending.
+func (o *outcomeWriter) addNow(runs []*run) {
+	if len(runs) == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.pending = append(o.pending, runs...)
+	o.signal.notify()
 }
 
 // flush tells the writer to stop once the queued outcomes are written, and waits until it has stopped. It gives up when the context
 // "draining" ends or flushTimeout after the call, whichever is later.
 func (o *outcomeWriter) flush(draining context.Context) {
-	o.close()
+	o.mu.Lock()
+	o.flushing = true
+	o.notFull.Broadcast()
+	o.signal.notify()
+	o.mu.Unlock()
 	flushCtx, cancel := context.WithTimeout(context.Background(), flushTimeout)
 	defer cancel()
 	for _, ctx := range []context.Context{flushCtx, draining} {
@@ -63,12 +105,8 @@ func (o *outcomeWriter) flush(draining context.Context) {
 func (o *outcomeWriter) write(ctx context.Context) {
 	defer close(o.written)
 	for last := false; !last || len(o.delayed) > 0; {
-		retryAt := time.Now().Add(time.Hour)
-		if len(o.delayed) > 0 {
-			retryAt = o.delayed[0].due
-		}
 		var runs []*run
-		runs, last = o.collect(ctx, retryAt)
+		runs, last = o.collect(ctx)
 		for _, b := range o.byKind(runs) {
 			o.persist(ctx, &b)
 		}
@@ -79,6 +117,32 @@ func (o *outcomeWriter) write(ctx context.Context) {
 		}
 		last = last || ctx.Err() != nil
 	}
+}
+
+// collect waits until an outcome arrives or a batch in o.delayed is due for a retry. It then takes all outcomes from o.pending and returns
+// them. The result last is true if flush has been called.
+//
+// After an outcome arrives, collect waits up to outcomeDelay for more. It skips that wait if a pending outcome's task has resource keys,
+// because other tasks may be blocked on those keys until the outcome is written.
+func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
+	limit := time.Hour
+	if len(o.delayed) > 0 {
+		limit = time.Until(o.delayed[0].due)
+	}
+	if o.signal.wait(ctx, limit) && !o.urgent() {
+		o.signal.wait(ctx, outcomeDelay) // ends early if pending becomes full
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	runs, o.pending = o.pending, make([]*run, 0, len(o.pending))
+	o.notFull.Broadcast()
+	return runs, o.flushing
+}
+
+func (o *outcomeWriter) urgent() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return slices.ContainsFunc(o.pending, (*run).hasResourceKeys)
 }
 
 // persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write during a retryPeriod, and then
