@@ -25,3 +25,6 @@ func (w *Worker) ReplaceLease(ctx context.Context) {
 		sleep(ctx, time.Millisecond)
 	}
 }
+
+// BackdateHeartbeat leaves the worker as it is after its process was frozen for the length of its lease, before any of its timers has fired.
+func (w *Worker) BackdateHeartbeat() { w.health.heartbeat.Store(new(time.Now().Add(-w.config.Lease))) }

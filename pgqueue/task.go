@@ -308,8 +308,9 @@ type handler func(ctx context.Context, r *run) error
 
 // registration is a worker's entry for a task type.
 type registration struct {
-	run   handler
-	queue string // the type's default queue
+	run       handler
+	queue     string // the type's default queue
+	sequenced bool   // the type has a SequenceKey; not set for a batch handler
 
 	definition Definition
 	batch      *batchType // nil for a plain handler
@@ -328,7 +329,9 @@ type registration struct {
 // Go cannot recover from a panic in a goroutine that the handler starts, a stack overflow, concurrent map writes or running out of
 // memory. Panics in your slog.Handler or in pgx hooks and tracers are not recovered either.
 func Handle[T any](w *Worker, t *TaskType[T], f func(ctx context.Context, task *Task[T]) error) {
-	w.handle(t.name, registration{run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue), definition: t})
+	w.handle(t.name, registration{
+		run: typed(w.client, f), queue: cmp.Or(t.options.Queue, defaultQueue), sequenced: t.options.SequenceKey != nil, definition: t,
+	})
 }
 
 // HandleOther registers a fallback handler for task types that have none.

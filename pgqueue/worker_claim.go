@@ -17,6 +17,7 @@ type claimResult struct {
 	bytes          int  // the total size of their payloads and metadata
 	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
 	limited        bool // at least one has resource keys
+	awaited        bool // at least one is likelyAwaited
 
 	nextPoll time.Time // when the worker must claim again at the latest; zero if its poll interval will do
 }
@@ -65,6 +66,7 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 		result.bytes += len(task.Payload) + len(task.Metadata)
 		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
 		result.limited = result.limited || runs[i].hasResourceKeys()
+		result.awaited = result.awaited || w.likelyAwaited(runs[i])
 	}
 	w.leases.add(runs...)
 	if p.BatchOf != nil && len(runs) > 0 {

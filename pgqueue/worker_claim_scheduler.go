@@ -116,8 +116,8 @@ func (t *claimScheduler) prioritize() {
 	})
 }
 
-// claimPlain claims a task for each free slot, for the types without a batch handler, and adds the result to c. If tasks have been
-// finishing quickly, it also prefetches: it claims extra tasks, which wait in the worker for a slot.
+// claimPlain claims a task for each free slot, for the types without a batch handler, and adds the result to c. From a backlog,
+// it may also prefetch: it claims extra tasks, which wait in the worker for a slot.
 func (t *claimScheduler) claimPlain(ctx context.Context, p gen.PollParams, c *claimSummary) error {
 	w := t.w
 	prefetch := min(w.prefetchSize(&t.prefetcher, t.backlog && !w.config.NoPrefetch), maxConcurrency-w.config.Concurrency)

@@ -138,6 +138,28 @@ func TestHandBackUnderARetiredLease(t *testing.T) {
 	observer.Wait()
 }
 
+// L17: a worker that was frozen for longer than its lease does not start the tasks that were waiting, because others may have run them.
+func TestThawedWorkerStartsNoWaitingTask(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	ctx, stop := context.WithCancel(t.Context())
+	var r *claimRig
+	claims := 0
+	r = newClaimRig(t, 3, pgqueue.Middleware{Claimed: func(context.Context, string, int, time.Duration, error) {
+		if claims++; claims == 1 {
+			r.BackdateHeartbeat()
+		} else {
+			stop()
+		}
+	}})
+	if err := r.Run(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if ready := r.count(t, "pgqueue.task where status = 'READY' and attempt = 0 and lease_number > 0"); ready != 3 || len(r.started) > 0 {
+		t.Errorf("the worker has returned %d of 3 tasks, and started %v", ready, r.started)
+	}
+}
+
 func TestFailedClaimIsLoggedAndRepeated(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

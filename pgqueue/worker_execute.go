@@ -89,6 +89,12 @@ func (w *Worker) execute(r *run) {
 		w.executeBatch(r.members)
 		return
 	}
+	// While a task waited for its slot, it may have been cancelled or given to another worker. In a process that was frozen, this can run
+	// before the lease's timer has fired.
+	if !r.batched && (r.ctx.Err() != nil || w.leases.remaining(*w.health.heartbeat.Load()) <= 0) {
+		w.returnUnstarted(r)
+		return
+	}
 	defer func() {
 		if !r.repeat {
 			r.cancel(nil)

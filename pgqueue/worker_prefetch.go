@@ -20,6 +20,16 @@ const (
 	prefetchTimeout = 100 * time.Millisecond
 )
 
+// A backlog is steady once, for steadyAfter, every claim was full, came within steadyTimeout of the last, and had no likelyAwaited task.
+// The worker then prefetches as many tasks as it finishes in steadyTarget, however long each takes, and keeps them for up to steadyTimeout.
+const (
+	steadyAfter   = time.Second
+	steadyTarget  = 100 * time.Millisecond
+	steadyTimeout = 3 * steadyTarget
+	// maxSteadyPrefetch is the size from which the claim itself is a small part of the cost of its tasks.
+	maxSteadyPrefetch = 8
+)
+
 // prefetcher adapts the prefetch size: how many tasks to claim in addition to the free slots. Larger claims cost less per task, and without
 // prefetching, very short tasks would leave the slots idle during each claim.
 type prefetcher struct {
@@ -28,11 +38,17 @@ type prefetcher struct {
 	claimEnd   time.Time // when the last claim returned
 	slotFreed  time.Time // when a slot was first found free after the last claim; zero until then
 	taskBytes  int       // average size of the payload and metadata of the last claim's tasks
+
+	steadySize int       // the least size while the backlog is steady; otherwise 0
+	awaited    bool      // the last claim had a likelyAwaited task
+	counted    int       // how many tasks were claimed since countStart
+	countStart time.Time // when steadySize was last set
 }
 
-// recordClaim is called when a claim returns. It stores the current time and the average size of the claimed tasks, for nextSize.
+// recordClaim is called when a claim returns. It stores what the size of the next claim depends on.
 func (a *prefetcher) recordClaim(result claimResult) {
 	a.claimEnd, a.slotFreed, a.taskBytes = time.Now(), time.Time{}, result.bytes/max(result.tasks, 1)
+	a.awaited, a.counted = result.awaited, a.counted+result.tasks
 }
 
 // sawFreeSlot records that a slot is free again, which means that all tasks of the last claim have started. nextSize uses the recorded time
@@ -66,19 +82,49 @@ func (a *prefetcher) nextSize(more bool) int {
 	case took < target/2 && claiming < prefetchTimeout/2:
 		a.size = min(max(2*a.size, initialPrefetch), maxPrefetch)
 	}
-	// Limit the size so that the prefetched tasks are expected to use at most half of maxPrefetchBytes. Exceeding maxPrefetchBytes wastes
-	// work: the database claims the excess tasks and then returns them to the queue.
-	a.size = min(a.size, maxPrefetchBytes/2/max(a.taskBytes, 1))
+	a.size = min(a.size, a.byteLimit())
 	return a.size
+}
+
+// byteLimit returns how many tasks are expected to use half of maxPrefetchBytes. Exceeding maxPrefetchBytes wastes work: the database claims
+// the excess tasks and then returns them to the queue.
+func (a *prefetcher) byteLimit() int { return maxPrefetchBytes / 2 / max(a.taskBytes, 1) }
+
+// nextSteadySize is like nextSize, but for a steady backlog.
+func (a *prefetcher) nextSteadySize(more bool) int {
+	now := time.Now()
+	if !more || a.awaited || now.Sub(a.claimEnd) >= steadyTimeout {
+		a.steadySize, a.counted, a.countStart = 0, 0, now
+	} else if took := now.Sub(a.countStart); took >= steadyAfter {
+		finished := int(time.Duration(a.counted) * steadyTarget / took)
+		a.steadySize, a.counted, a.countStart = min(finished, maxSteadyPrefetch, a.byteLimit()), 0, now
+	}
+	return a.steadySize
+}
+
+// timeout returns how long the tasks of the last claim may wait for a slot.
+func (a *prefetcher) timeout() time.Duration {
+	if a.steadySize > a.size {
+		return steadyTimeout
+	}
+	return prefetchTimeout
 }
 
 // nextPrefetch limits nextSize by the measured duration of the worker's tasks. A slot that is free soon after a claim does not show that
 // tasks are short, because a long one that started earlier may just have ended.
+//
+// A steady backlog raises the size, unless the worker divides its slots among queues or batch handlers. Prefetched tasks would then take the
+// slots that those have just freed.
 func (w *Worker) nextPrefetch(a *prefetcher, more bool) int {
 	if a.nextSize(more) > 0 {
 		a.size = min(a.size, w.slots.prefetchLimit())
 	}
-	return a.size
+	return max(a.size, a.nextSteadySize(more && len(w.batchNames) == 0 && !w.queueSlots.limited()))
+}
+
+// likelyAwaited reports whether a caller or another task is likely to wait for the run's task, because it is new or part of a sequence.
+func (w *Worker) likelyAwaited(r *run) bool {
+	return r.ClaimedAt.Sub(r.RunAfter) < time.Second || w.handlers[r.Name].sequenced
 }
 
 // startsWhenClaimed reports whether the task has resource keys or is on its last attempt. The database never lets a worker prefetch such a

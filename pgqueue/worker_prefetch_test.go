@@ -65,3 +65,15 @@ func TestPrefetchFollowsTaskSize(t *testing.T) {
 		}
 	})
 }
+
+// L17: a steady backlog is prefetched by its rate, but only up to 8 tasks, and within the limit in bytes.
+func TestSteadyPrefetchIsBounded(t *testing.T) {
+	for _, c := range []struct{ perSecond, taskBytes, want int }{{5, 100, 0}, {45, 100, 4}, {1000, 100, 8}, {1000, 1 << 20, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			a := prefetcher{countStart: time.Now().Add(-time.Second), counted: c.perSecond, claimEnd: time.Now(), taskBytes: c.taskBytes}
+			if got := a.nextSteadySize(true); got != c.want {
+				t.Errorf("%d tasks a second of %d bytes: %d are prefetched, want %d", c.perSecond, c.taskBytes, got, c.want)
+			}
+		})
+	}
+}

@@ -63,6 +63,13 @@ func (q *queueSlots) check(limits map[string]int) error {
 	return nil
 }
 
+// limited reports whether any queue has a limit.
+func (q *queueSlots) limited() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.limits) > 0
+}
+
 // offer returns the argument queue_slots for a claim that begins now.
 func (q *queueSlots) offer() json.RawMessage {
 	q.mu.Lock()

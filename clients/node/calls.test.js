@@ -7,6 +7,7 @@ import { startPooler } from './pooler-fixture.js';
 import { configure as resolveConfig } from './worker/config.js';
 import { Database } from './worker/database.js';
 import { awaitResult, enqueue, enqueueMany } from './worker/index.js';
+import { Prefetch } from './worker/prefetch.js';
 
 const ok = () => 1;
 
@@ -325,6 +326,55 @@ test('tasks of 30 ms are prefetched in numbers that make the cost of a claim neg
     assert.ok(Math.max(...held) >= 15, String(held));
   });
 });
+
+test('tasks of 250 ms are prefetched from a steady backlog, up to the option', async (t) => {
+  const advance = stopClock(t);
+  const running = [];
+  let open = false;
+  const wait = ({ attempt }) => (open ? attempt : new Promise((resolve) => running.push(() => resolve(attempt))));
+  const receipts = await enqueueMany(pool, Array(80).fill({ taskName: 'wait', runAfter: new Date(Date.now() - 60_000) }));
+  await withWorker({ concurrency: 10, prefetch: 2 }, { wait }, async () => {
+    const held = [];
+    for (let ended = 0; ended < 60; ended++) {
+      await eventually(() => running.length === 10);
+      await until("count(*) = $1 from pgqueue.task where status = 'SUCCESSFUL'", ended);
+      held.push((await rows("select count(*)::int from pgqueue.task where status = 'RUNNING'"))[0][0]);
+      advance(ended ? 0.025 : 0.25);
+      running.shift()();
+    }
+    open = true;
+    for (const end of running) end();
+    assert.deepEqual(await Promise.all(receipts.map(resultOf)), Array(80).fill(1));
+    assert.deepEqual([Math.max(...held.slice(10, 25)), Math.max(...held.slice(40))], [10, 12], String(held));
+  });
+});
+
+for (const [name, want, { prefetch = 20, gap = 0.024, full = true, every10th }] of [
+  ['a steady backlog', 4, {}],
+  ['a steady backlog on many slots', 8, { gap: 0.002 }],
+  ['a backlog without the option', 0, { prefetch: 0 }],
+  ['claims that are not full', 0, { full: false }],
+  ['claims that are far apart', 0, { gap: 0.31 }],
+  ['a backlog with new tasks', 0, { every10th: { runAfter: new Date(59_500) } }],
+  ['a backlog with resource keys', 0, { every10th: { resourceKeys: ['k'] } }],
+  ['a backlog with last attempts', 0, { every10th: { maxAttempts: 1 } }],
+]) {
+  test(`${want} long tasks are prefetched after ${name}`, (t) => {
+    const advance = stopClock(t);
+    const prefetcher = new Prefetch({ concurrency: 10, prefetch }, { distance: 0 });
+    const task = { claimedAt: new Date(60_000), runAfter: new Date(0), resourceKeys: [], attempt: 1, maxAttempts: 10 };
+    prefetcher.started(task);
+    advance(0.25);
+    prefetcher.ended(task);
+    for (let claim = 0; claim * gap < 3; claim++) {
+      advance(gap);
+      prefetcher.claimed(Array(Math.ceil(gap / 0.025)).fill({ ...task, ...(claim % 10 ? {} : every10th) }), full);
+    }
+    assert.equal(prefetcher.limit, want);
+    advance(0.31);
+    assert.equal(prefetcher.limit, 0);
+  });
+}
 
 // Otherwise list_locked could report all tasks of a batch, which would then be written one by one.
 test('a call that fails for a lock has released its own locks when it rejects', async (t) => {

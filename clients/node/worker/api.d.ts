@@ -67,7 +67,7 @@ export interface Settings {
   queues: string[];
   namespace?: string;
   concurrency?: number;
-  /** The most tasks to claim beyond the free slots, for handlers that take about a millisecond. A crash costs each an attempt. */
+  /** The most tasks to claim beyond the free slots, for very short handlers or a steady backlog. A crash costs each an attempt. */
   prefetch?: number;
   /** Without a heartbeat for this long, other workers reclaim the tasks. */
   lease?: number;
