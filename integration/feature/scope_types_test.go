@@ -102,6 +102,70 @@ func TestS25_SuccessorsPassOtherTasks(t *testing.T) {
 	(&twoTenants{q, [2][]uuid.UUID{first[1:], second}}).rounds(6, 4)
 }
 
+// S25, J1: a claim of one task finds its tenant's next task, also if the list has other tasks in between.
+func TestS25_SuccessorsOfSingleClaims(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		between string
+		tasks   int
+	}{
+		"another tenant's":             {"'fairness_key', 'first'", 3},
+		"a few of another worker's":    {"'fairness_key', 'second', 'task_name', 'zip'", 1},
+		"too many of another worker's": {"'fairness_key', 'second', 'task_name', 'zip'", 130},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			q := newLimitEnv(t)
+			q.limit("'k', capacity => 5")
+			first, second := q.load(60, onKey+", 'fairness_key', 'first'"), q.load(6, onKey+", 'fairness_key', 'second'")
+			for range 3 {
+				q.load(c.tasks, onKey+", "+c.between)
+				second = append(second, q.load(4, onKey+", 'fairness_key', 'second', 'task_name', 'work' || i % 2")...)
+			}
+			q.blockAll()
+			q.lease = q.workerFor("{work,work0,work1}")
+			q.after(0)
+			q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+			q.after(time.Second)
+			for i, want := range second {
+				started := append(q.pollFor(q.lease, 1), q.pollFor(q.lease, 1)...)
+				if !slices.Contains(started, want) || !slices.Contains(started, first[i+1]) {
+					t.Fatalf("turn %d has not started the next task of each tenant", i)
+				}
+				q.finish(started)
+			}
+		})
+	}
+}
+
+// S7, J1: under a tenant's own limit, a start reads as much with 30 types as with one.
+func TestS7_TenantWithManyTypes(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "the statistics of the rows are on the other nodes")
+	var reads []int64
+	for _, types := range []int{1, 30} {
+		t.Run(fmt.Sprint(types), func(t *testing.T) {
+			q := newLimitEnv(t, pgtest.Alone())
+			q.limit("'k', capacity => 3")
+			ids := q.load(90, fmt.Sprintf("%s, 'fairness_key', 'tenant', 'task_name', 'work' || i %% %d", onKey, types))
+			q.blockAll()
+			for range 3 {
+				q.after(time.Second)
+				q.complete(q.ClaimMany(t, q.Pool, q.lease, 1))
+			}
+			conn := q.Session(t, ReadCommitted)
+			reads = append(reads, EntriesRead(t, conn, "task_wait_idx task_wait_group_idx", func() {
+				if started := q.ClaimMany(t, conn, q.lease, 1); len(started) != 1 || started[0].ID != ids[3] {
+					t.Fatal("the claim has not started the next task")
+				}
+			}))
+			if reads[len(reads)-1] > reads[0] {
+				t.Errorf("with 1 and 30 types, a claim read %d entries of the wait list", reads)
+			}
+		})
+	}
+}
+
 // S25, J1: small claims leave each tenant enough woken tasks for a large one.
 func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
 	slow.Long(t)
