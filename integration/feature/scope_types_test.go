@@ -188,10 +188,17 @@ func TestS25_LargeClaimAfterSmallOnes(t *testing.T) {
 func TestJ1_OrderBesideTasksWokenForAnotherWorker(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
+	t.Run("mails in a row", func(t *testing.T) { orderBesideAnotherWorker(t, 1) })
+	t.Run("mails among exports", func(t *testing.T) { orderBesideAnotherWorker(t, 2) })
+}
+
+// orderBesideAnotherWorker blocks exports, then tasks of which every nth is a mail, and then reports.
+func orderBesideAnotherWorker(t *testing.T, nth int) {
+	t.Helper()
 	q := newLimitEnv(t)
 	q.limit("'k', capacity => 150")
 	q.load(200, onKey+", 'task_name', 'export'")
-	mails := q.load(600, onKey+", 'task_name', 'mail'")
+	mails := q.load(600*nth, fmt.Sprintf("%s, 'task_name', case i %% %d when 0 then 'mail' else 'export' end", onKey, nth))
 	q.load(200, onKey+", 'task_name', 'report'")
 	q.blockAll()
 	exports, reports, general := q.workerFor("{export}"), q.workerFor("{report}"), q.workerFor("{mail,report}")

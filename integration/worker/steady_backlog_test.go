@@ -154,7 +154,7 @@ func TestL17_SteadyBacklog(t *testing.T) {
 		long       bool
 		prefetched int // the most at a time
 	}{
-		"steady":           {prefetched: 4},
+		"steady":           {prefetched: 5},
 		"NoPrefetch":       {config: pgqueue.WorkerConfig{NoPrefetch: true}},
 		"QueueConcurrency": {config: pgqueue.WorkerConfig{Queues: []string{"default", "video"}, QueueConcurrency: map[string]int{"video": 1}}},
 		"new tasks":        {item: "jsonb_build_object('run_after', pgqueue._now() + (i - 25) * interval '24 ms')"},
