@@ -135,6 +135,24 @@ func readSchedstat(pid int) (time.Duration, error) {
 	return time.Duration(n), err
 }
 
+// cpuModel returns the name of this machine's processor, or "" if the kernel reports none, as on most ARM machines.
+func cpuModel() (string, error) {
+	text, err := os.ReadFile("/proc/cpuinfo")
+	if err != nil {
+		return "", err
+	}
+	return modelName(string(text)), nil
+}
+
+func modelName(cpuinfo string) string {
+	for line := range strings.Lines(cpuinfo) {
+		if name, value, _ := strings.Cut(line, ":"); strings.TrimSpace(name) == "model name" {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
 // memory returns the resident memory of this process and its peak, in bytes.
 func memory() (now, peak int64, err error) { return memoryOf(os.Getpid()) }
 

@@ -15,6 +15,9 @@ func (serverCPU) used() (time.Duration, error) { return 0, nil }
 func cpuOf(int) (serverCPU, error)             { return serverCPU{}, nil }
 func cpuOfParent(int) (serverCPU, error)       { return serverCPU{}, nil }
 
+// cpuModel returns "", because the processor's name is read only on Linux.
+func cpuModel() (string, error) { return "", nil }
+
 // memory approximates the resident memory and its peak by what the Go runtime has obtained from the system.
 func memory() (now, peak int64, err error) {
 	var m runtime.MemStats

@@ -269,7 +269,28 @@ type serverInfo struct {
 	Local    bool              `json:"started_by_bench"`
 	CPU      bool              `json:"cpu_measured"`
 	Cores    int               `json:"client_cores"`
+	Model    string            `json:"client_cpu_model,omitempty"` // empty if the system does not report it
+	Bare     *bareRates        `json:"bare_sql,omitempty"`         // nil in the files of earlier versions
 	Settings map[string]string `json:"settings"`
+}
+
+// bareRates are the rows per second that bare SQL inserts on one connection. They tell machines apart, even those with the same CPU model.
+type bareRates struct {
+	Single  float64 `json:"single_rows_per_second"`  // depends mostly on the time of a commit
+	Batched float64 `json:"batched_rows_per_second"` // depends mostly on the speed of a core
+}
+
+func (e *env) measureBare(ctx context.Context) (*bareRates, error) {
+	p := producers{1, 1}
+	single, err := e.enqueue(ctx, newKeysCell(bareSystem(), p), 0)
+	if err != nil {
+		return nil, fmt.Errorf("measure bare SQL: %w", err)
+	}
+	batched, err := e.bulkVariant(bareSystem(), p, 0).run(ctx, 0)
+	if err != nil {
+		return nil, fmt.Errorf("measure bare SQL in batches: %w", err)
+	}
+	return &bareRates{Single: single.Rate, Batched: batched.Rate}, nil
 }
 
 func (e *env) describe(ctx context.Context) (serverInfo, error) {
@@ -283,11 +304,18 @@ func (e *env) describe(ctx context.Context) (serverInfo, error) {
 		info.Settings[name] = value
 		return nil
 	})
+	if err != nil {
+		return info, err
+	}
 	info.Version = info.Settings["server_version"]
 	delete(info.Settings, "server_version")
 	if e.network != nil {
 		info.Settings["added round trip"] = e.network.delay.String()
 	}
+	if info.Model, err = cpuModel(); err != nil {
+		return info, err
+	}
+	info.Bare, err = e.measureBare(ctx)
 	return info, err
 }
 

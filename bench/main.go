@@ -64,7 +64,7 @@ func parse(args []string) (options, error) {
 	f.StringVar(&o.json, "json", "", "file to write all samples to, as JSON")
 	f.StringVar(&o.databaseURL, "database-url", "", "server to run on, as a superuser; default: the PostgreSQL programs of this machine")
 	f.DurationVar(&o.long.length, "duration", 0, "how long steady-state and old-snapshot run each system, such as 20m (default: skip them)")
-	f.DurationVar(&o.long.peerLength, "peer-duration", 0, "how long they run the other queues and retention 0 (default: --duration)")
+	f.DurationVar(&o.long.peerLength, "peer-duration", 0, "how long they run the other queues and retention 0 (default: --duration); steady-state gives ratios only for equal lengths")
 	f.IntVar(&o.long.history, "history", 3_000_000, "finished tasks that steady-state starts with")
 	f.DurationVar(&o.long.baseline, "baseline", time.Minute, "how long old-snapshot runs before the snapshot")
 	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in old-snapshot")

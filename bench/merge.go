@@ -8,7 +8,8 @@ import (
 )
 
 // mergeReports combines the JSON reports in the named files into one report.
-// This allows each system to be measured in a separate run. The description of the server is taken from the first file.
+// This allows each system to be measured in a separate run. The description of the server is taken from the first file, so files that name
+// different CPU models are rejected.
 func mergeReports(names []string) (merged report, err error) {
 	for n, name := range names {
 		text, err := os.ReadFile(name)
@@ -22,6 +23,9 @@ func mergeReports(names []string) (merged report, err error) {
 		if n == 0 {
 			merged = r
 			continue
+		}
+		if first, model := merged.Server.Model, r.Server.Model; first != "" && model != "" && model != first {
+			return merged, fmt.Errorf("%s was measured on %s, but %s on %s", name, model, names[0], first)
 		}
 		merged.Seconds += r.Seconds
 		for _, g := range r.Groups {

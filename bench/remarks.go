@@ -64,6 +64,8 @@ func (g group) remarks(v variant) string {
 	switch g.Workload {
 	case "drain":
 		add("worker's peak memory %.0f MB", median(pick(v.Samples, extra("worker_peak_bytes")))/1e6)
+	case "steady-state":
+		add("ran for %.0f s", median(pick(v.Samples, seconds)))
 	case "old-snapshot":
 		list = liveSnapshotRemarks(v.Samples[0])
 	case "key-snapshot":

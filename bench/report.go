@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,6 +56,12 @@ func (r report) writeMarkdown(w io.Writer) error {
 
 func (r report) head(b *strings.Builder) {
 	fmt.Fprintf(b, "# Measured %s, PostgreSQL %s, %d cores\n\n", r.Started.UTC().Format("2006-01-02 15:04 MST"), r.Server.Version, r.Server.Cores)
+	fmt.Fprintf(b, "CPU of the benchmark's machine: %s.", cmp.Or(r.Server.Model, "unknown"))
+	if bare := r.Server.Bare; bare != nil {
+		fmt.Fprintf(b, " Bare SQL on one connection inserts %s rows/s one at a time, and %s in batches of %s.",
+			number(bare.Single, 0), number(bare.Batched, 0), number(bulk, 0))
+	}
+	b.WriteString("\n\n")
 	var versions, settings []string
 	for _, module := range slices.Sorted(maps.Keys(r.Systems)) {
 		versions = append(versions, module+" "+r.Systems[module])
@@ -108,8 +115,8 @@ func (g group) systemsTable(b *strings.Builder) {
 		if latency {
 			m, digits = extra("p50_ms"), 2
 		}
-		bare := g.samples(g.counterpart(v.Name, bareName))
-		river, graphile := g.samples(g.counterpart(v.Name, riverName, riverTunedName)), g.samples(g.counterpart(v.Name, graphileModule, graphileTunedSystem().name))
+		bare, river := g.peerSamples(v, bareName), g.peerSamples(v, riverName, riverTunedName)
+		graphile := g.peerSamples(v, graphileModule, graphileTunedSystem().name)
 		values := pick(v.Samples, m)
 		fmt.Fprintf(b, "| %s | %s | %s - %s | %s | %s | %s | %s | %s | %s | %s | %s |\n", v.Name,
 			number(median(values), digits), number(slices.Min(values), digits), number(slices.Max(values), digits),
@@ -117,6 +124,17 @@ func (g group) systemsTable(b *strings.Builder) {
 			number(median(pick(v.Samples, wal)), 0), number(ratio(v.Samples, bare, wal), 2),
 			number(median(pick(v.Samples, server)), 0), number(median(pick(v.Samples, client)), 0), g.remarks(v))
 	}
+}
+
+// peerSamples returns the samples of v's counterpart among systems, or nil if a ratio to them would mislead. That is so for steady states of
+// different lengths, because a system's rate changes as its tables grow.
+func (g group) peerSamples(v variant, systems ...string) []sample {
+	const tolerance = 0.05 // the lengths are measured, so equal ones differ a little
+	peer := g.samples(g.counterpart(v.Name, systems...))
+	if g.Workload == "steady-state" && math.Abs(ratio(v.Samples, peer, seconds)-1) > tolerance {
+		return nil
+	}
+	return peer
 }
 
 // counterpart returns the name of the variant in g with which the report compares the variant called name.

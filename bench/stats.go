@@ -28,9 +28,10 @@ func percentile(sorted []float64, p int) float64 {
 // measure extracts one figure from a sample, or NaN if it has none.
 type measure func(s sample) float64
 
-func rate(s sample) float64   { return s.Rate }
-func wal(s sample) float64    { return s.WALBytes }
-func client(s sample) float64 { return s.ClientMicros }
+func rate(s sample) float64    { return s.Rate }
+func seconds(s sample) float64 { return s.Seconds }
+func wal(s sample) float64     { return s.WALBytes }
+func client(s sample) float64  { return s.ClientMicros }
 
 func server(s sample) float64 {
 	if s.ServerMicros == nil {
