@@ -56,6 +56,12 @@ has_code_of() {
 	git -C "$root" diff --quiet "$1" -- . ":!$releases" ':!sql/released.txt' ':!sql/shapes.txt' ':!gen/generate/comparable.txt' ':!*.md'
 }
 
+# Prints the version in package.json, or in a package's main file, from stdin.
+read_version() { sed -nE "s/^(  \"version\":|export const version =|__version__ =) ['\"](.*)['\"].*/\2/p"; }
+
+# Prints the heading of the changelog's first section.
+changelog_heading() { sed -n '/^## /{s///p;q;}' "$root/CHANGELOG.md"; }
+
 # skip REASON: ends a stage that cannot run here. .ci/run reports it as skipped.
 skip_status=77
 skip() {

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// checkVersionRules takes a small repository through two releases, and runs .ci/check-version after each change.
+// checkVersionRules takes a small repository through two releases, and runs .ci/check-version after each change. Then it checks
+// the rules for the changelog, which .ci/record-release shares.
 func checkVersionRules(t *testing.T) {
 	dir := t.TempDir()
 	noError(t, os.CopyFS(filepath.Join(dir, ".ci"), os.DirFS("../.ci")))
@@ -17,6 +18,7 @@ func checkVersionRules(t *testing.T) {
 	const functions = `
 		commit() { git add --all; git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Change; }
 		record() { commit; git rev-parse --short HEAD >>tools/compat/releases.txt; commit; }
+		heading() { printf '# Changelog\n\n## %s\n\n## 0.0.0 (schema 1)\n' "$1" >CHANGELOG.md; }
 		version() {
 			echo "  \"version\": \"$1\"," >package.json
 			echo "export const version = '$1';" >clients/node/worker/index.js
@@ -24,7 +26,7 @@ func checkVersionRules(t *testing.T) {
 		}
 		`
 	s.want(t, functions+`git init -q; mkdir -p sql tools/compat clients/node/worker clients/python/worker
-		touch sql/001.sql code; version 0.0.0; record`, "")
+		touch sql/001.sql code; version 0.0.0; heading Unreleased; record`, "")
 	for _, step := range []struct{ change, rejection string }{
 		{"echo 1 >code", "put 0.1.0 in"},
 		{"version 0.1.9", ""},
@@ -46,6 +48,17 @@ func checkVersionRules(t *testing.T) {
 			check = "! " + check
 		}
 		s.want(t, functions+step.change+"; "+check, step.rejection)
+	}
+	for _, step := range []struct{ script, output string }{
+		{"heading 'Unreleased (schema 2)'; echo 4 >code; version 0.2.1; commit; ! .ci/record-release", `rename it to "0.2.1 (schema 2)"`},
+		{"echo 5 >code; record; ! .ci/record-release --check", `rename it to "0.2.1 (schema 2)"`},
+		{"heading '0.2.1 (schema 2)'; commit; .ci/record-release --check", "recorded as"},
+		{"heading '0.2.1 (schema 2, commit 1234567)'; commit; .ci/record-release --check", "recorded as"},
+		{"echo 6 >code; version 0.2.2; ! .ci/check-version", `add "Unreleased (schema 2)" above it`},
+		{"heading '0.2.2 (schema 20)'; ! .ci/check-version", `add "Unreleased (schema 2)" above it`},
+		{"heading 'Unreleased (schema 2)'; .ci/check-version", "version 0.2.2 follows"},
+	} {
+		s.want(t, functions+step.script, step.output)
 	}
 }
 
