@@ -166,7 +166,7 @@ func (f busyFleet) finishedBetween(ctx context.Context, pool *pgxpool.Pool, from
 	return done, err
 }
 
-// backlogTable writes the table as docs/reference/performance.md has it.
+// backlogTable writes the table as results.md has it.
 func (g group) backlogTable(b *strings.Builder) {
 	fmt.Fprintf(b, "\n%s\n\n", g.Name)
 	b.WriteString("| Workers and tasks | Ideal tasks/s | Share reached | Claims per task | Server CPU per task, ms | Relative CPU |\n")

@@ -67,7 +67,7 @@ func workTimedJobs(ctx context.Context, url string, options riverOptions, slots 
 	})
 }
 
-// besideRiverTable writes the table as docs/reference/performance.md has it.
+// besideRiverTable writes the table as results.md has it.
 func (g group) besideRiverTable(b *strings.Builder) {
 	fmt.Fprintf(b, "\n%s\n\n", g.Name)
 	b.WriteString("| Workers | System | Share reached | Server CPU per task, ms | Relative CPU |\n")
