@@ -569,13 +569,15 @@ func declarationStateTargets(r *DeclarationState) []any {
 type DuplicateExplanation struct {
 	// The task. It is a duplicate if holder_id or newer_id is set.
 	TaskID uuid.UUID
-	// Identifies its active key.
+	// Identifies its active key. For a child that has none to compare, it is the task's ID.
 	KeyHash uuid.UUID
-	// The pending task that holds that key.
+	// The pending task that holds that key. For a LATEST task, it must have a newer payload.
 	HolderID *uuid.UUID
-	// The newest of the given tasks with that key, unless it is this one.
+	// The newest finished task with that key, if it is newer than this one. For the child of a duplicate, the task that takes the
+	// parent's place.
 	NewerID *uuid.UUID
-	// Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+	// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts
+	// only if it is awaited too.
 	Awaited bool
 }
 
@@ -4028,9 +4030,11 @@ type ExplainDuplicatesParams struct {
 
 // ExplainDuplicates calls pgqueue.explain_duplicates.
 //
-// Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, and tells which a retry would make
-// duplicates: those whose key a pending task holds, and all but the newest of each key. See list_retryable for leaving them
-// out.
+// Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, and tells which a
+// retry would make duplicates: those that are not the newest request of their key, and their children. Guarantee Q56 has the
+// details. See list_retryable for leaving them out.
+//
+// It reads the history of each key, and all tasks that are running or await archiving, so pass many tasks in one call.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ExplainDuplicates(ctx context.Context, db DB, p ExplainDuplicatesParams) ([]DuplicateExplanation, error) {
@@ -5420,9 +5424,8 @@ type ListRetryableParams struct {
 // leaves out, for example, tasks that have expired, whose failure task has started, or that might wait behind a parent that
 // needs them, so that one of them does not fail a statement that retries many.
 //
-// skip_duplicates: if true, also leave out the tasks whose active key a pending task holds, and all but the newest of each key,
-// with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates. Over several
-// pages of a search, keep the queue paused, so that the tasks of earlier pages still hold their keys.
+// skip_duplicates: if true, also leave out the tasks that are not the newest request of their active key, and their children,
+// with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListRetryable(ctx context.Context, db DB, p ListRetryableParams) ([]uuid.UUID, error) {

@@ -268,13 +268,15 @@ create table pgqueue.declaration_state ( -- type
 create table pgqueue.duplicate_explanation ( -- type
 	-- The task. It is a duplicate if holder_id or newer_id is set.
 	task_id uuid not null,
-	-- Identifies its active key.
+	-- Identifies its active key. For a child that has none to compare, it is the task's ID.
 	key_hash uuid not null,
-	-- The pending task that holds that key.
+	-- The pending task that holds that key. For a LATEST task, it must have a newer payload.
 	holder_id uuid,
-	-- The newest of the given tasks with that key, unless it is this one.
+	-- The newest finished task with that key, if it is newer than this one. For the child of a duplicate, the task that takes the parent's
+	-- place.
 	newer_id uuid,
-	-- Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+	-- Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts only if it
+	-- is awaited too.
 	awaited boolean not null
 );
 
@@ -1897,8 +1899,9 @@ create function pgqueue.explain_copies(
 	merge_patch jsonb default null
 ) returns setof pgqueue.copy_explanation;
 
--- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, and tells which a retry would make duplicates:
--- those whose key a pending task holds, and all but the newest of each key. See list_retryable for leaving them out.
+-- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, and tells which a retry would make
+-- duplicates: those that are not the newest request of their key, and their children. Guarantee Q56 has the details. See list_retryable for
+-- leaving them out.
 create function pgqueue.explain_duplicates(task_ids uuid[], namespace text default null) returns setof pgqueue.duplicate_explanation;
 
 -- Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order, and unknown

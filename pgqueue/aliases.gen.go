@@ -369,13 +369,15 @@ type LatestTask = gen.LatestTask
 //	struct {
 //		// The task. It is a duplicate if HolderID or NewerID is set.
 //		TaskID uuid.UUID
-//		// Identifies its active key.
+//		// Identifies its active key. For a child that has none to compare, it is the task's ID.
 //		KeyHash uuid.UUID
-//		// The pending task that holds that key.
+//		// The pending task that holds that key. For a LATEST task, it must have a newer payload.
 //		HolderID *uuid.UUID
-//		// The newest of the given tasks with that key, unless it is this one.
+//		// The newest finished task with that key, if it is newer than this one. For the child of a
+//		// duplicate, the task that takes the parent's place.
 //		NewerID *uuid.UUID
-//		// Whether it halts a sequence, or is a member or child of a task that has not succeeded.
+//		// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A
+//		// parent that is a duplicate counts only if it is awaited too.
 //		Awaited bool
 //	}
 type DuplicateExplanation = gen.DuplicateExplanation

@@ -58,8 +58,8 @@ func (c *Client) RetryInOrder(ctx context.Context, id TaskID, options RetryOptio
 	})
 }
 
-// ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, in order of ID, and tells which a
-// retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
+// ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, in order of ID,
+// and tells which a retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
 func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]DuplicateExplanation, error) {
 	explained := map[TaskID]DuplicateExplanation{}
 	for len(ids) > 0 {

@@ -50,16 +50,21 @@ var repairs = []Mutation{
 	{
 		Name:  "bulk retry beside the holder",
 		Edits: []Edit{{"list_retryable", "d.holder_id is not null or ", ""}},
-		Tests: "TestQ56_SkipsDuplicates",
+		Tests: "TestQ56_Model",
 	},
 	{
 		Name:  "bulk retry of the oldest task of a key",
-		Edits: []Edit{{"_explain_duplicates", "t.payload_time desc, t.id desc", "t.payload_time, t.id"}},
-		Tests: "TestQ56_SkipsDuplicates",
+		Edits: []Edit{{"_newer_requests", "r.payload_time desc, r.id desc", "r.payload_time, r.id"}},
+		Tests: "TestQ56_Model",
+	},
+	{
+		Name:  "newest payload skipped for an older holder",
+		Edits: []Edit{{"_newer_requests", "or not t.latest and (", "or ("}},
+		Tests: "TestQ56_Model",
 	},
 	{
 		Name:  "awaited duplicate skipped silently",
-		Edits: []Edit{{"_explain_duplicates", "e.kind in ('member', 'child')", "e.kind = 'member'"}},
+		Edits: []Edit{{"_explain_duplicates", "e.kind = 'child' and v_replacements ? e.task_id::text", "e.kind = 'child'"}},
 		Tests: "TestQ56_WarnsOfAwaitedDuplicates",
 	},
 	{

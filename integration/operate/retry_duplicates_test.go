@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -39,6 +40,15 @@ func failKeys(t *testing.T, e *Env, n int) []uuid.UUID {
 	return ids
 }
 
+// failParent enqueues a task with these members, which spawns one child and fails.
+func failParent(t *testing.T, e *Env, members, item string) (parent, child uuid.UUID) {
+	t.Helper()
+	claimed := e.Claim(t, e.Pool, e.Lease(t, time.Hour), sendItems(t, e, members)[0])
+	child = e.SpawnItems(t, claimed, item)[0]
+	e.Fail(t, e.Pool, claimed, gen.TaskStatusFailed)
+	return claimed.ID, child
+}
+
 func wantReady(t *testing.T, e *Env, want ...uuid.UUID) {
 	t.Helper()
 	got := Value[[]uuid.UUID](t, e.Pool, "select array_agg(id) from pgqueue.task_view where namespace = $1 and status = 'READY'", e.NS)
@@ -61,25 +71,34 @@ func retryInSQL(t *testing.T, e *Env, ids []uuid.UUID, skip bool) string {
 
 func skipDuplicates() bulk.Action { return bulk.Retry(pgqueue.RetryOptions{}, true) }
 
-// Each case returns the selection, and the tasks that are READY after its retry.
+// The cases that TestQ56_Model does not generate. Each returns the selection, and the tasks that are READY after its retry.
 func TestQ56_SkipsDuplicates(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	cases := map[string]func(*testing.T, *Env){}
 	for name, build := range map[string]func(*testing.T, *Env) (selected, want []uuid.UUID){
-		"two of three keys are held": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
-			selected = failKeys(t, e, 3)
-			return selected, append(enqueueKeys(t, e, 2), selected[2])
+		"runs of a schedule with catch_up": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			Exec(t, e.Pool, `select pgqueue.declare_schedule('sums', '{"task_name": "send", "active_key": "sums"}', every => '1 hour',
+				catch_up => '1 day', namespace => $1)`, e.NS)
+			for _, key := range []string{"sums", "sums", "other", "other"} {
+				id := sendItems(t, e, `"active_key": "`+key+`", "scheduled_at": "2030-01-01T00:00:00Z"`)[0]
+				e.Settle(t, id, gen.TaskStatusFailed)
+				selected = append(selected, id)
+			}
+			return selected, []uuid.UUID{selected[0], selected[1], selected[3]}
 		},
-		"a running holder": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
-			selected = failKeys(t, e, 2)
-			e.WantDue(t, enqueueKeys(t, e, 1)...)
-			return selected, selected[1:]
+		"a child that the newest parent has reused": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			const child = `{"task_name": "part", "active_key": "1", "queue": "parts"}`
+			older, first := failParent(t, e, `"active_key": "1"`, child)
+			newer, _ := failParent(t, e, `"active_key": "1"`, child)
+			e.Discard(t, e.Pool, first)
+			return []uuid.UUID{older, newer, first}, []uuid.UUID{newer, first}
 		},
-		"three generations": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
-			oldest, middle, newest := failKeys(t, e, 3), failKeys(t, e, 3), failKeys(t, e, 3)
-			e.ArchiveAll(t)
-			return slices.Concat(oldest, newest, middle), newest
+		"a child that continues its parent's key": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			parent, child := failParent(t, e, `"active_key": "1"`, `{"task_name": "send", "active_key": "1", "on_duplicate": "LATEST"}`)
+			e.EndBackoff(t, child)
+			e.Settle(t, child, gen.TaskStatusFailed)
+			return []uuid.UUID{parent, child}, []uuid.UUID{child}
 		},
 		"the newest has expired": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
 			older, newer := failKeys(t, e, 1), sendItems(t, e, `"active_key": "1", "expires_after": "1 hour"`)
@@ -117,37 +136,29 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 	Scenarios(t, cases)
 }
 
+// Only a DISCARDED task is invisible to the other pages of ExplainDuplicates.
 func TestQ56_Pages(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	Scenarios(t, map[string]func(*testing.T, *Env){
-		"of a search": func(t *testing.T, e *Env) {
-			oldest, middle, newest := failKeys(t, e, 2), failKeys(t, e, 2), failKeys(t, e, 2)
-			for _, page := range [][]uuid.UUID{newest, middle, oldest} {
-				retryInSQL(t, e, page, true)
-			}
-			wantReady(t, e, newest...)
-		},
-		"of ExplainDuplicates": func(t *testing.T, e *Env) {
-			oldest, middle, newest := failKeys(t, e, 1), failKeys(t, e, 1), failKeys(t, e, 1)
-			var ids []uuid.UUID
-			for _, generation := range [][]uuid.UUID{oldest, middle, newest} {
-				ids = append(ids, generation...)
-				for range 10_000 {
-					ids = append(ids, uuid.New())
-				}
-			}
-			found, err := e.Client(t).ExplainDuplicates(t.Context(), ids)
-			NoError(t, err)
-			newer := map[uuid.UUID]*uuid.UUID{}
-			for _, d := range found {
-				newer[d.TaskID] = d.NewerID
-			}
-			if want := (map[uuid.UUID]*uuid.UUID{oldest[0]: &newest[0], middle[0]: &newest[0], newest[0]: nil}); Show(newer) != Show(want) {
-				t.Errorf("the newer tasks are %s, want %s", Show(newer), Show(want))
-			}
-		},
-	})
+	e := NewEnv(t)
+	var tasks, ids []uuid.UUID
+	for range 3 {
+		id := enqueueKeys(t, e, 1)[0]
+		e.Discard(t, e.Pool, id)
+		tasks, ids = append(tasks, id), append(ids, id)
+		for range 10_000 {
+			ids = append(ids, uuid.New())
+		}
+	}
+	found, err := e.Client(t).ExplainDuplicates(t.Context(), ids)
+	NoError(t, err)
+	newer := map[uuid.UUID]*uuid.UUID{}
+	for _, d := range found {
+		newer[d.TaskID] = d.NewerID
+	}
+	if want := (map[uuid.UUID]*uuid.UUID{tasks[0]: &tasks[2], tasks[1]: &tasks[2], tasks[2]: nil}); Show(newer) != Show(want) {
+		t.Errorf("the newer tasks are %s, want %s", Show(newer), Show(want))
+	}
 }
 
 func TestQ56_KeyEnqueuedDuringRetry(t *testing.T) {
@@ -188,6 +199,25 @@ func TestQ56_WarnsOfAwaitedDuplicates(t *testing.T) {
 	}
 }
 
+// The recipes discard the duplicates that are not awaited, so the children of one that may still be retried must count as awaited.
+func TestQ56_ChildIsAwaitedWithItsParent(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t)
+	for members, want := range map[string]bool{`"active_key": "1"`: false, `S, "active_key": "2"`: true} {
+		_, child := failParent(t, e, members, `{"task_name": "part"}`)
+		e.Settle(t, child, gen.TaskStatusFailed)
+		holders := enqueueKeys(t, e, 2)
+		found, err := e.Client(t).ExplainDuplicates(t.Context(), []uuid.UUID{child})
+		if NoError(t, err); len(found) != 1 || found[0].NewerID == nil || found[0].Awaited != want {
+			t.Errorf("the child of {%s} is %s, want a duplicate with awaited %t", members, Show(found), want)
+		}
+		for _, id := range holders {
+			e.Discard(t, e.Pool, id)
+		}
+	}
+}
+
 func TestQ56_WarnsOfRevivedDependent(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -198,6 +228,8 @@ func TestQ56_WarnsOfRevivedDependent(t *testing.T) {
 	newer := enqueueKeys(t, e, 1)[0]
 	e.Settle(t, newer, gen.TaskStatusFailed)
 	WantInOutput(t, s.Run(t, "", "retry", ids[0].String(), newer.String(), "--skip-duplicates", "--dry-run"), warning)
+	WantInOutput(t, retryInSQL(t, e, ids[:1], true), "1 of the dependent tasks that are revived with their members are duplicates")
+	e.Settle(t, ids[0], gen.TaskStatusFailed)
 	holder := enqueueKeys(t, e, 1)[0]
 	WantInOutput(t, s.Run(t, "", "retry", "--name", "send", "--skip-duplicates", "--dry-run"), warning)
 	WantInOutput(t, retryInSQL(t, e, ids[:1], true), ids[1].String()+" is revived with its member, in addition to task "+holder.String())
@@ -217,12 +249,29 @@ func TestQ56_CLI(t *testing.T) {
 	}
 	s.Fails(t, 0, "", "5 duplicates that would be skipped", "retry", "--name", "send", "--skip-duplicates", "--dry-run", "--json")
 	WantInOutput(t, s.Run(t, "", "retry", "--name", "send", "--skip-duplicates", "--yes"),
-		"1 RETRIED", "4 SKIPPED: a pending task holds its active key", "1 SKIPPED: a newer selected task has its active key")
+		"1 RETRIED", "4 SKIPPED: a pending task holds its active key", "1 SKIPPED: a newer task has had its own or its parent's active key")
 	wantReady(t, e, append(holders, newest[2])...)
 
 	s.Fails(t, 0, "", "warning: 5 tasks would duplicate", "retry", "--name", "send", "--yes") // L7
 	if n := e.CountStatus(t, gen.TaskStatusReady); n != 8 {
 		t.Errorf("%d tasks are READY, want 8", n)
+	}
+}
+
+func TestQ56_NoWarningOfSkippedTasks(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	Exec(t, e.Pool, "select pgqueue.declare_task('refund', namespace => $1), pgqueue.declare_task('send', on_failure => 'refund', namespace => $1)", e.NS)
+	const latest = `"active_key": "1", "on_duplicate": "LATEST"`
+	e.Settle(t, sendItems(t, e, latest)[0], gen.TaskStatusFailed)
+	sendItems(t, e, latest)
+	for _, warning := range []string{"is outdated", "discards the failure task"} {
+		s.Fails(t, 0, "", warning, "retry", "--name", "send", "--dry-run")
+	}
+	skipping := s.Start(t, "", "retry", "--name", "send", "--skip-duplicates", "--dry-run")
+	if code := skipping.Wait(t); code != 0 || skipping.Stderr.String() != "" {
+		t.Errorf("with --skip-duplicates, it exits with %d and says %q", code, &skipping.Stderr)
 	}
 }
 

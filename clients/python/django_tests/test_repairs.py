@@ -66,6 +66,10 @@ class Previews(AdminCase):
         new = end(enqueue(payload=12, active_key="price", on_duplicate="LATEST"), SUCCEED)
         self.assert_announced("retry", [old], f"The newer task {new} has had the same key")
 
+    def test_retry_warns_of_a_key_whose_work_is_done(self) -> None:
+        old, new = end(enqueue(active_key="k")), end(enqueue(active_key="k"), SUCCEED)
+        self.assert_announced("retry", [old], f"The newer task {new} has had its own or its parent")
+
     def test_retry_warns_of_other_tasks_with_the_same_work(self) -> None:
         old, new = replaced()
         original, discarded, plain = end(enqueue()), end(enqueue()), end(enqueue())

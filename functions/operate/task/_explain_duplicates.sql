@@ -1,42 +1,98 @@
--- Returns a row for each of the tasks that is FAILED, LOST or DISCARDED and has an active key, in order of ID. A bulk retry that skips
+{{- $unsuccessful := `('FAILED', 'LOST', 'DISCARDED')` -}}
+-- Decides which tasks are duplicates (Q56): those that are not the newest request of their active key, and their children. It returns a row
+-- for each of the tasks that is FAILED, LOST or DISCARDED and has an active key or such a parent, in order of ID. A bulk retry that skips
 -- duplicates leaves out those with a holder_id or a newer_id.
+--
+-- Go clients repeat the call until at most one row of each key_hash lacks a newer_id. So a child without a key has its ID as its key_hash.
+--
+-- Sets of tasks are jsonb objects by ID, because the planner might join two arrays of 10,000 elements with a nested loop.
 create or replace function pgqueue._explain_duplicates(p_namespace text, p_task_ids uuid[], p_now timestamptz)
 returns setof pgqueue.duplicate_explanation
 language plpgsql
 stable
 as $$
 declare
-	v_tasks record;
-	v_edges pgqueue.wait_edge[];
-	v_awaited uuid[];
+	v_ancestors uuid[] := '{}'::uuid[];
+	v_next uuid[] := p_task_ids;
+	v_found pgqueue.wait_edge[];
+	v_edges pgqueue.wait_edge[]; -- to the tasks and their ancestors, from their parents and groups
+	v_children jsonb := '{}'::jsonb; -- the unsuccessful tasks that an unsuccessful parent has spawned
+	v_keyed pgqueue.duplicate_explanation[];
+	v_replacements jsonb; -- for each duplicate, the task that does its work, or its parent's
+	v_awaited jsonb;
+	v_more jsonb;
 begin
-	select array_agg(t.id) as ids, array_agg(t.name) as names, array_agg(t.active_key) as keys, array_agg(t.lock_key) as hashes,
-		array_agg(t.payload_time) as times, array_agg(t.id) filter (where e.task_id is not null) as halting
-	into v_tasks
-	from unnest(p_task_ids) i (id)
-	cross join lateral (
-		select o.id, o.name, o.status, o.active_key, o.lock_key, {{ template "payload time" "o" }} as payload_time
-		from pgqueue.task o
-		where o.namespace = p_namespace and o.id = i.id
-		limit 1
-	) t
-	left join lateral (
-		select o.task_id from pgqueue.sequence_entry o where o.namespace = p_namespace and o.task_id between i.id and i.id
-		order by o.task_id
-		limit 1
-	) e on true
-	where t.lock_key is not null and t.status in ('FAILED', 'LOST', 'DISCARDED');
-	v_edges := pgqueue._wait_edges(p_namespace, v_tasks.ids, true, 'UNFINISHED');
-	select v_tasks.halting || array_agg(e.awaited_id) into v_awaited
-	from unnest(v_edges) e
-	cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = e.task_id limit 1) t
-	where e.kind in ('member', 'child') and t.status <> 'SUCCESSFUL';
+	-- A parent decides about its children even if it is not selected. It has only reused a child that is older than itself.
+	loop
+		v_found := pgqueue._memberships(p_namespace, v_next, true, false, null, null);
+		exit when v_found is null;
+		v_edges := v_edges || v_found;
+		select jsonb_object_agg(e.awaited_id, true) filter (where p.created_at <= c.created_at), array_agg(e.task_id)
+		into v_more, v_next
+		from unnest(v_found) e
+		cross join lateral (
+			select o.status, o.created_at from pgqueue.task o where o.namespace = p_namespace and o.id = e.task_id limit 1
+		) p
+		cross join lateral (
+			select o.status, o.created_at from pgqueue.task o where o.namespace = p_namespace and o.id = e.awaited_id limit 1
+		) c
+		where e.kind = 'child' and p.status in {{ $unsuccessful }} and c.status in {{ $unsuccessful }};
+		v_children := v_children || coalesce(v_more, '{}');
+		v_next := array(select unnest(v_next) except select unnest(p_task_ids || v_ancestors));
+		v_ancestors := v_ancestors || v_next;
+	end loop;
+
+	select array_agg(d), jsonb_strip_nulls(jsonb_object_agg(d.task_id, coalesce(d.holder_id, d.newer_id))) into v_keyed, v_replacements
+	from pgqueue._newer_requests(p_namespace, p_task_ids, v_ancestors, p_now) d;
+	v_replacements := coalesce(v_replacements, '{}');
+
+	-- A child is a duplicate if all its parents are, because their replacements spawn it again. It may be such a replacement itself.
+	loop
+		select jsonb_object_agg(c.id, c.replacement) into v_more
+		from (
+			select e.awaited_id as id, min(v_replacements ->> e.task_id::text) as replacement
+			from unnest(v_edges) e
+			where e.kind = 'child' and v_children ? e.awaited_id::text and not v_replacements ? e.awaited_id::text
+			group by e.awaited_id
+			having bool_and((v_replacements ->> e.task_id::text <> e.awaited_id::text) is true)
+		) c;
+		exit when v_more is null;
+		v_replacements := v_replacements || v_more;
+	end loop;
+
+	-- A parent that is a duplicate needs its children only if something waits for it in turn.
+	select coalesce(jsonb_object_agg(a.id, true), '{}') into v_awaited
+	from (
+		select s.task_id
+		from unnest(p_task_ids || v_ancestors) i (id)
+		cross join lateral (
+			select o.task_id from pgqueue.sequence_entry o where o.namespace = p_namespace and o.task_id between i.id and i.id
+			order by o.task_id
+			limit 1
+		) s
+		union all
+		select e.awaited_id
+		from unnest(v_edges) e
+		cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = e.task_id limit 1) w
+		where w.status <> 'SUCCESSFUL' and not (e.kind = 'child' and v_replacements ? e.task_id::text)
+	) a (id);
+	loop
+		select jsonb_object_agg(e.awaited_id, true) into v_more
+		from unnest(v_edges) e
+		where e.kind = 'child' and v_awaited ? e.task_id::text and not v_awaited ? e.awaited_id::text;
+		exit when v_more is null;
+		v_awaited := v_awaited || v_more;
+	end loop;
+
 	return query
-	select t.id, k.hash, pgqueue._key_holder(p_namespace, k.hash, p_now),
-		nullif(first_value(t.id) over (partition by k.hash order by t.payload_time desc, t.id desc), t.id),
-		t.id in (select a from unnest(v_awaited) a)
-	from unnest(v_tasks.ids, v_tasks.names, v_tasks.keys, v_tasks.hashes, v_tasks.times) t (id, name, key, hash, payload_time)
-	cross join lateral pgqueue._spelling_for_retry(p_namespace, t.id, t.name, t.key, t.hash) k
-	order by t.id;
+	select distinct on (d.task_id) d.task_id, coalesce(d.key_hash, d.task_id), d.holder_id,
+		coalesce(d.newer_id, case when d.holder_id is null then (v_replacements ->> d.task_id::text)::uuid end), v_awaited ? d.task_id::text
+	from (
+		select k.task_id, k.key_hash, k.holder_id, k.newer_id from unnest(v_keyed) k
+		union all
+		select c.id::uuid, null, null, null from jsonb_object_keys(v_children) c (id)
+	) d
+	where d.task_id not in (select unnest(v_ancestors))
+	order by d.task_id, d.key_hash nulls last;
 end
 $$;

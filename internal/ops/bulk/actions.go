@@ -40,20 +40,24 @@ func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
 		if err != nil {
 			return err
 		}
-		p.ignoresMembers = options.IgnoreMembers
-		p.Warnings = Warnings{
-			Superseded: plan.Superseded, Dependent: plan.Dependent, Compensated: plan.Compensated, Withdrawn: plan.Withdrawn, Expired: plan.Expired,
-			Duplicates: Duplicates{Skipped: skipDuplicates && !p.action.Provisional},
+		p.ignoresMembers, p.Warnings.Duplicates.Skipped = options.IgnoreMembers, skipDuplicates
+		// A selected task counts as a request of its key even if it has expired, so leave out those that will be rejected.
+		if err := p.readDuplicates(ctx, slices.DeleteFunc(slices.Clone(p.ids), plan.Rejects)); err != nil {
+			return err
 		}
-		skipped := func(id pgqueue.TaskID) string {
-			if !p.Warnings.Duplicates.Skipped {
-				return ""
+		risks := plan
+		if rest := p.unskipped(); len(rest) < len(p.ids) {
+			if risks, err = retry.Prepare(ctx, p.client, rest, options); err != nil {
+				return err
 			}
-			return duplicateReason(p.keyed[id])
 		}
-		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || skipped(id) != "" }
+		p.Warnings = Warnings{
+			Superseded: risks.Superseded, Dependent: risks.Dependent, Compensated: risks.Compensated, Withdrawn: risks.Withdrawn, Expired: risks.Expired,
+			Duplicates: p.Warnings.Duplicates,
+		}
+		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || p.skipReason(id) != "" }
 		p.refusal = func(_ context.Context, t pgqueue.TaskSummary) (string, error) {
-			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), skipped(t.ID)), nil
+			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), p.skipReason(t.ID)), nil
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			if skipDuplicates {
@@ -69,8 +73,7 @@ func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
 				Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor, SupersededBy: r.SupersededBy,
 			}, err
 		})
-		// A task that will be rejected must not displace an older one with its key.
-		return p.readDuplicates(ctx, slices.DeleteFunc(slices.Clone(p.ids), plan.Rejects))
+		return nil
 	}}
 }
 

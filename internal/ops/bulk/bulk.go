@@ -101,7 +101,7 @@ type Plan struct {
 	cancels, ignoresMembers bool
 	// resumesHalting makes resume retry a DISCARDED task that halts its sequence.
 	resumesHalting bool
-	// keyed has the tasks with an active key that the action would retry.
+	// keyed has the tasks that the action would retry and that can be duplicates, through their own active key or an ancestor's.
 	keyed map[pgqueue.TaskID]pgqueue.DuplicateExplanation
 	// postponed has the results of the edits whose retry is still to come; see changeWaiting.
 	postponed sync.Map
@@ -135,7 +135,7 @@ func Prepare(ctx context.Context, c *pgqueue.Client, a Action, ids []pgqueue.Tas
 		}
 	}
 	if a.effect == revives || a.effect == resumes {
-		latest, err := readLatest(ctx, c, p.ids)
+		latest, err := readLatest(ctx, c, p.unskipped())
 		if err != nil {
 			return nil, err
 		}

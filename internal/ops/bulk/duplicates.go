@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -22,14 +21,15 @@ type Duplicates struct {
 	Holder *pgqueue.TaskID
 }
 
-// duplicateReason returns why a task is a duplicate, or "" if it is not.
+// duplicateReason returns why a task is a duplicate, or "" if it is not. Scripts, such as the runbook's, discard the tasks whose reason ends
+// in "active key", so only that of a duplicate that nothing waits for may.
 func duplicateReason(d pgqueue.DuplicateExplanation) string {
 	var reason string
 	switch {
 	case d.HolderID != nil:
 		reason = "a pending task holds its active key"
 	case d.NewerID != nil:
-		reason = "a newer selected task has its active key"
+		reason = "a newer task has had its own or its parent's active key"
 	default:
 		return ""
 	}
@@ -75,18 +75,38 @@ func (p *Plan) readResumedDuplicates(ctx context.Context) error {
 	return p.readDuplicates(ctx, retried)
 }
 
+// skipReason returns why the action is expected to skip a task as a duplicate, or "".
+func (p *Plan) skipReason(id pgqueue.TaskID) string {
+	if !p.Warnings.Duplicates.Skipped {
+		return ""
+	}
+	return duplicateReason(p.keyed[id])
+}
+
+// unskipped returns the tasks that the action does not skip as duplicates. Warnings concern only those.
+func (p *Plan) unskipped() []pgqueue.TaskID {
+	return slices.DeleteFunc(slices.Clone(p.ids), func(id pgqueue.TaskID) bool { return p.skipReason(id) != "" })
+}
+
 // duplicateNow returns why a task that is about to be retried is a duplicate, or "". The application may have enqueued its key since the
-// plan was made. A duplicate of the plan stays one even if the other task has finished by now, because that has done the work.
+// plan was made. A duplicate of the plan stays one, unless it has been revived, for example with its member.
 func (p *Plan) duplicateNow(ctx context.Context, id pgqueue.TaskID) (string, error) {
 	planned, keyed := p.keyed[id]
 	if !keyed {
 		return "", nil
 	}
+	if reason := duplicateReason(planned); reason != "" {
+		tasks, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
+		if len(tasks) == 0 || !slices.Contains(p.action.From, tasks[0].Status) {
+			return "", err
+		}
+		return reason, nil
+	}
 	now, err := p.client.ExplainDuplicates(ctx, []pgqueue.TaskID{id})
 	if len(now) == 0 {
-		return "", err // it has been revived, for example with its member
+		return "", err
 	}
-	return cmp.Or(duplicateReason(planned), duplicateReason(now[0])), nil
+	return duplicateReason(now[0]), nil
 }
 
 // Doubled returns the consequence of that kind, if there is one. Skipping duplicates does not prevent it.
@@ -104,7 +124,7 @@ func (p *Plan) predictDoubled(ctx context.Context, f *forecast, dependents []*wa
 	found, err := p.client.ExplainDuplicates(ctx, slices.Collect(maps.Keys(names)))
 	retried := map[uuid.UUID]bool{} // the keys of the other tasks that the action retries
 	for id, d := range p.keyed {
-		if _, dependent := names[id]; !dependent && (!p.Warnings.Duplicates.Skipped || duplicateReason(d) == "") {
+		if _, dependent := names[id]; !dependent && p.skipReason(id) == "" {
 			retried[d.KeyHash] = true
 		}
 	}

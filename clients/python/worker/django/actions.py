@@ -32,7 +32,7 @@ SUCCESSORS = f"""{GIVEN} select i as id,
     (select e.superseded_by from pgqueue.explain_task(i, g.namespace) e limit 1) as superseded_by,
     array(select c.copy_id from pgqueue.list_copies(i, g.namespace) c where c.copy_id <> i) as copies
     from g, unnest(g.ids) i"""
-KEYED = "select task_id, key_hash, holder_id from pgqueue.explain_duplicates(%s::text[]::uuid[], %s::text)"
+KEYED = "select * from pgqueue.explain_duplicates(%s::text[]::uuid[], %s::text)"
 OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
     where newer_id is not null"""
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
@@ -222,6 +222,8 @@ class Retry(Action):
                 yield same_key(keyed["holder_id"])
             elif not newer and (latest := self._newer.get(task["task_id"])):
                 yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
+            elif keyed and (latest := keyed["newer_id"]) and latest not in (newer, *copies):
+                yield f"The newer task {latest} has had its own or its parent's key, so its work may be done twice."
         if task["failure_task_status"] == "READY":
             yield "A retry discards its failure task, which has not started."
 

@@ -1,0 +1,102 @@
+{{- /* Whether the finished task o stands for its key's work: it has done that work, or is there to be retried. */ -}}
+{{- $counts := `(o.status = 'SUCCESSFUL' or o.status in ('FAILED', 'LOST') and not pgqueue._past_expiry(o.expires_at, p_now))` -}}
+-- For _explain_duplicates: compares those of the tasks that are FAILED, LOST or DISCARDED with the other tasks of their active keys. The
+-- field "awaited" is null.
+--
+-- The tasks p_selected are about to be retried, so each counts as a request of its key even if it is DISCARDED or has expired. The tasks
+-- p_others are only compared.
+create or replace function pgqueue._newer_requests(p_namespace text, p_selected uuid[], p_others uuid[], p_now timestamptz)
+returns setof pgqueue.duplicate_explanation
+language plpgsql
+stable
+{{ template "indexed profile" }}
+as $$
+declare
+	v_tasks record;
+	v_hashes uuid[];
+begin
+	select array_agg(t.id) as ids, array_agg(t.name) as names, array_agg(t.active_key) as keys, array_agg(t.lock_key) as hashes,
+		array_agg(t.payload_time) as times, array_agg(t.latest) as latest, array_agg(i.ordinal <= cardinality(p_selected)) as selected
+	into v_tasks
+	from unnest(p_selected || p_others) with ordinality i (id, ordinal)
+	cross join lateral (
+		select o.id, o.name, o.status, o.active_key, o.lock_key, {{ template "payload time" "o" }} as payload_time,
+			o.scheduled_at <= o.created_at as may_be_tick, o.requested_at is not null as latest
+		from pgqueue.task o
+		where o.namespace = p_namespace and o.id = i.id
+		limit 1
+	) t
+	where t.lock_key is not null and t.status in ('FAILED', 'LOST', 'DISCARDED')
+		-- Each run of a schedule with catch_up stands for its own time. A task does not record its schedule.
+		and (t.may_be_tick and not t.latest and exists (
+			select from pgqueue.schedule s
+			where s.namespace = p_namespace and s.catch_up > interval '0' and s.task ->> 'task_name' = t.name
+				and (s.task ->> 'active_key' <> t.active_key) is not true
+		)) is not true;
+	if v_tasks.ids is null then
+		return;
+	end if;
+	select array_agg(k.hash order by t.ordinal) into v_hashes
+	from unnest(v_tasks.ids, v_tasks.names, v_tasks.keys, v_tasks.hashes) with ordinality t (id, name, key, hash, ordinal)
+	cross join lateral pgqueue._spelling_for_retry(p_namespace, t.id, t.name, t.key, t.hash) k;
+
+	-- This is one statement, so that on Citus too it cannot miss a task that finishes or is archived meanwhile.
+	return query
+	with requests as (
+		select t.id, t.hash, t.payload_time, t.selected as counts, true as compared, t.latest, t.name
+		from unnest(v_tasks.ids, v_hashes, v_tasks.times, v_tasks.selected, v_tasks.latest, v_tasks.names)
+			t (id, hash, payload_time, selected, latest, name)
+		union all
+		select a.id, k.hash, a.payload_time, true, false, null, null
+		from (select distinct unnest(v_hashes)) k (hash)
+		cross join lateral (
+			select h.*
+			from (
+				select o.id, {{ template "payload time" "o" }} as payload_time
+				from pgqueue.task_history o
+				where o.namespace = p_namespace and o.lock_key between k.hash and k.hash and {{ $counts }}
+				order by o.lock_key
+			) h
+			order by h.payload_time desc, h.id desc
+			limit 1
+		) a
+		union all
+		-- No index finds a finished task by its key until it is archived, so this reads all of those, and the running tasks.
+		(select o.id, o.lock_key, {{ template "payload time" "o" }}, true, false, null, null
+		from pgqueue.task_live o
+		where o.namespace = p_namespace and o.lease_id is not null and (o.lock_key in (select unnest(v_hashes))) is true and {{ $counts }}
+		order by o.lease_id)
+	)
+	select t.id, t.hash, holder.id,
+		case when t.newest_counts and (t.newest_time, t.newest_id) > (t.payload_time, t.id) then t.newest_id end, null::boolean
+	from (
+		select r.*, first_value(r.id) over newest as newest_id, first_value(r.payload_time) over newest as newest_time,
+			first_value(r.counts) over newest as newest_counts
+		from requests r
+		window newest as (partition by r.hash order by r.counts desc, r.payload_time desc, r.id desc)
+	) t
+	left join lateral (
+		-- A pending task absorbs a plain request whatever its age, but cannot stand for a newer LATEST payload.
+		select b.id
+		from (
+			select u.task_id || u.beside as ids from pgqueue.unique_lock u
+			where u.namespace = p_namespace and u.key between t.hash and t.hash
+			order by u.key desc limit 1
+		) u
+		cross join lateral unnest(u.ids) with ordinality b (id, ordinal)
+		cross join lateral (
+			select o.status, o.expires_at, {{ template "payload time" "o" }} as payload_time
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.id = b.id
+			limit 1
+		) p
+		where p.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(p.expires_at, p_now)
+			and ((p.payload_time, b.id) > (t.payload_time, t.id) or not t.latest and (
+				select y.on_duplicate from pgqueue.task_type y where y.namespace = p_namespace and y.name = t.name limit 1
+			) is distinct from 'LATEST')
+		order by b.ordinal
+		limit 1
+	) holder on true
+	where t.compared;
+end
+$$;
