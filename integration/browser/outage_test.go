@@ -62,22 +62,41 @@ func TestBrowser_Outage(t *testing.T) {
 	s.checkConsoleEmpty()
 }
 
-// Q56: submitted as it is, the form for a retry leaves one pending task for each key.
+// Q56: submitted as it is, the form for a retry runs each order once, also in a second outage. It describes itself as it stands.
 func TestBrowser_RetrySkipsDuplicates(t *testing.T) {
 	const (
-		send = "select pgqueue.enqueue('mail', active_key => n::text, max_attempts => 1) from generate_series(1, 600) n;"
-		fail = send + "select pgqueue.fail(id, lease_number, 'refused') from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 600);"
+		send = `select pgqueue.enqueue('mail', active_key => n::text, on_duplicate => 'LATEST', max_attempts => 1) from generate_series(%d, %d) n;`
+		fail = "select pgqueue.fail(id, lease_number, 'refused') from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 600);"
+		run  = "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 600)"
 	)
-	for _, c := range []struct{ outage, duplicates, changed string }{{fail + send, "600", "0"}, {fail + fail + fail, "1,200", "600"}} {
-		s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	wantForm := func(label string, warns bool) {
+		t.Helper()
+		s.await("it says "+label, fmt.Sprintf(`document.querySelector('.sure')?.innerText === '%[1]s' &&
+			document.querySelector('h1').innerText === '%[1]s?' && document.title.startsWith('%[1]s?')`, label))
+		for _, warning := range []string{"would duplicate", "outdated payload"} {
+			if strings.Contains(eval[string](s, "document.body.innerText"), warning) != warns {
+				t.Errorf("%s: the warning %q should be shown: %t", label, warning, warns)
+			}
+		}
+	}
+	orders := fmt.Sprintf(send, 1, 60)
+	for _, c := range []struct {
+		outage            string
+		selected, retried int
+	}{{orders + fail + orders + fail + fmt.Sprintf(send, 1, 20), 120, 40}, {fmt.Sprintf(send, 61, 70) + fail, 90, 10}} {
 		s.exec(c.outage)
 		s.open("/sweeps?do=retry&status=FAILED")
-		s.shows("A retry of " + c.duplicates + " tasks would duplicate")
+		wantForm(fmt.Sprintf("Retry %d tasks", c.retried), false)
+		s.click("[name=skip_duplicates]")
+		wantForm(fmt.Sprintf("Retry %d tasks", c.selected), true)
+		s.click("[name=skip_duplicates]")
 		s.click(".sure")
-		s.shows("Done: " + c.changed + " changed, " + c.duplicates + " skipped")
-		s.wantTrue("one task per key", "select (count(*), count(distinct active_key)) = (600, 600) from pgqueue.task where status = 'READY'")
-		s.checkConsoleEmpty()
+		s.shows(fmt.Sprintf("Done: %d changed, 80 skipped", c.retried))
+		s.exec(run)
 	}
+	s.wantTrue("each order ran once", "select (count(*), count(distinct active_key)) = (70, 70) from pgqueue.task where status = 'SUCCESSFUL'")
+	s.checkConsoleEmpty()
 }
 
 // Every page fits both a phone and a desktop screen when the database has failed, stuck and paused tasks, as in an outage. HTML tags in

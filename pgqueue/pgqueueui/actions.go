@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -128,12 +129,13 @@ func (a action) For(tasks int) string { return fmt.Sprintf(a.phrase, tasksText(t
 
 // unconfirmed builds the action for a preview, before the user has chosen its arguments. It uses the most permissive arguments, so that the
 // preview counts every task that the action could apply to, whatever the user then enters in the form. For example, it passes "*" (any
-// name) in the field "step", which names a signal or a step.
-func (a action) unconfirmed() (bulk.Action, error) {
+// name) in the field "step", which names a signal or a step. A retry is previewed both with and without skipDuplicates.
+func (a action) unconfirmed(skipDuplicates bool) (bulk.Action, error) {
 	form := url.Values{"ignore_failure_task": {"true"}, "ignore_expiry": {"true"}, "step": {"*"}}
 	for _, name := range a.preset {
 		form.Set(name, "true")
 	}
+	form.Set("skip_duplicates", strconv.FormatBool(skipDuplicates))
 	built, err := a.build(form)
 	built.From, built.Provisional = a.from, true
 	if a.defaults != nil {

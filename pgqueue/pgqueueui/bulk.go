@@ -79,7 +79,7 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 		what.from = slices.Concat(ready, running)
 		what.defaults, what.Description = what.from, "READY tasks are discarded, and RUNNING ones are asked to stop."
 	}
-	unconfirmed, err := what.unconfirmed()
+	unconfirmed, err := what.unconfirmed(false)
 	if err != nil {
 		return view{}, err
 	}
@@ -156,7 +156,7 @@ func (s *Handler) showBulk(r *http.Request) (view, error) {
 	if state.Counted && state.Count == 0 {
 		title = state.Label + " would have no effect"
 	} else if !state.Started {
-		title += "?"
+		title = state.question()
 	}
 	return view{template: "bulk", title: title, data: state}, nil
 }
@@ -267,7 +267,7 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqu
 
 // previewBulk stores the preview of these tasks in b, unless b has started.
 func (s *Handler) previewBulk(ctx context.Context, b *bulkAction, what action, ids []pgqueue.TaskID, step string) error {
-	unconfirmed, err := what.unconfirmed()
+	unconfirmed, err := what.unconfirmed(false)
 	if err != nil {
 		return err
 	}

@@ -35,15 +35,23 @@ func selected(form url.Values) (what action, ids []pgqueue.TaskID, err error) {
 	return what, ids, nil
 }
 
+// forecast is what an action is expected to do.
+type forecast struct {
+	Count        int
+	Warnings     bulk.Warnings
+	Consequences []bulk.Consequence
+}
+
 // preview holds the details that a confirmation page shows about an action, and the initial values of the page's form.
 type preview struct {
 	action
 	submission
+	forecast
 
-	Count        int
-	ByType       states.Table // divides Count
-	Warnings     bulk.Warnings
-	Consequences []bulk.Consequence
+	// Skipping is set for a retry that has duplicates. It applies instead of forecast while the checkbox "Skip duplicates" is checked. The
+	// page has both, and page.css shows one.
+	Skipping *forecast
+	ByType   states.Table // divides Count
 	// Step is the name of the step or signal that the action applies to. Payload is set only if the action edits or copies a single task.
 	// It is that task's current payload, which the user can edit.
 	Step, Payload string
@@ -56,11 +64,13 @@ type preview struct {
 // preview returns the data of the confirmation page for an action. ids must contain only tasks that the action applies to. step is the step
 // or signal that the user has chosen, if any.
 func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids []pgqueue.TaskID, step string) (p preview, err error) {
-	p = preview{action: what, Count: len(ids), Warnings: plan.Warnings, Step: step}
+	p = preview{action: what, forecast: forecast{Count: len(ids), Warnings: plan.Warnings}, Step: step}
 	if p.Consequences, err = plan.Consequences(ctx); err != nil {
 		return p, err
 	}
 	switch {
+	case what.Name == "retry" && plan.Warnings.Duplicates.Count > 0:
+		p.Skipping, err = s.forecastSkipping(ctx, what, ids)
 	case what.Name == "change":
 		p.Queues, err = s.servedQueues(ctx)
 	case len(ids) != 1:
@@ -77,6 +87,27 @@ func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids
 		return p, err
 	}
 	return p, err
+}
+
+func (s *Handler) forecastSkipping(ctx context.Context, what action, ids []pgqueue.TaskID) (*forecast, error) {
+	skipping, err := what.unconfirmed(true)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := bulk.Prepare(ctx, s.client, skipping, ids)
+	if err != nil {
+		return nil, err
+	}
+	consequences, err := plan.Consequences(ctx)
+	return &forecast{Count: len(ids) - plan.Warnings.Duplicates.Count, Warnings: plan.Warnings, Consequences: consequences}, err
+}
+
+// question returns the title of a confirmation page, for the initial state of its form.
+func (p preview) question() string {
+	if p.Skipping != nil {
+		return p.For(p.Skipping.Count) + "?"
+	}
+	return p.For(p.Count) + "?"
 }
 
 // likelySignal returns the name of the first signal that a task is waiting for. If it is waiting for none, it returns the last signal in
@@ -105,7 +136,7 @@ type confirmData struct {
 // dryRun determines which of the tasks an action applies to, without changing them. It is called before the user has entered the action's
 // arguments. The returned bulk.Preview counts and lists the tasks that the action applies to (Fit), and the remaining tasks (Unfit).
 func (s *Handler) dryRun(ctx context.Context, what action, ids []pgqueue.TaskID) (*bulk.Plan, bulk.Preview, error) {
-	unconfirmed, err := what.unconfirmed()
+	unconfirmed, err := what.unconfirmed(false)
 	if err != nil {
 		return nil, bulk.Preview{}, err
 	}
@@ -143,7 +174,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 	if len(d.Eligible) == 0 {
 		return view{template: "confirm", title: what.Label + " would have no effect", data: d}, nil
 	}
-	return view{template: "confirm", title: what.For(len(d.Eligible)) + "?", data: d}, nil
+	return view{template: "confirm", title: d.question(), data: d}, nil
 }
 
 // buildFromForm builds the action from the arguments in the submitted confirmation form, and validates those arguments.

@@ -47,6 +47,11 @@ document.getElementById("all")?.addEventListener("change", (event) => {
   for (const box of document.querySelectorAll("#found tbody input")) box.checked = event.target.checked;
 });
 
+// page.css switches the heading of a retry with this checkbox, but cannot switch the title.
+document.addEventListener("change", (event) => {
+  if (event.target.name === "skip_duplicates") document.title = `${document.querySelector("h1").innerText} · pgqueue`;
+});
+
 // Scroll a wide dependency graph to the current task.
 const current = document.querySelector(".graph [aria-current]");
 if (current) {
