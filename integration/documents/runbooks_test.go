@@ -45,6 +45,7 @@ func TestQ56_Runbooks(t *testing.T) {
 	t.Parallel()
 	const (
 		pending   = countTasks + " where status = 'READY' and queue <> 'billing'"
+		failed    = countTasks + " where status = 'FAILED' and queue <> 'billing'"
 		unrelated = "select md5(string_agg(t::text, '' order by id)) from pgqueue.task_view t where queue = 'billing'"
 		euro      = "jsonb_build_object('order', n, 'currency', 'euro')"
 	)
@@ -59,11 +60,18 @@ func TestQ56_Runbooks(t *testing.T) {
 	for name, c := range map[string]struct {
 		heading, incident, condition string
 		want                         int
+		// kept is how many tasks stay FAILED. A later retry could run any other.
+		kept int
 		// only, if set, selects the section's blocks that contain it.
 		only string
 	}{
 		"held keys":         {heading: "Handle an outage", incident: refused + mail, want: 600},
 		"three generations": {heading: "Handle an outage", incident: refused + refused + refused, want: 600},
+		"refused and awaited duplicates": {
+			heading: "Handle an outage", want: 600, kept: 5,
+			incident: enqueueKeys("'send_mail', queue => 'mail', active_key => n::text, sequence_key => n::text", "2") + failAll("connection refused") +
+				refused + "update pgqueue.task set expires_at = now() where active_key in ('3', '4', '5');" + mail,
+		},
 		"bad payloads": {
 			heading: "Bad payload", incident: explicit + derived + failAll("unknown currency") + explicit +
 				enqueueKeys("'convert', "+euro+", queue => 'prices'", "10") + enqueueKeys("'convert', "+euro+" || '{\"new\": 1}', queue => 'prices'", "5"),
@@ -87,17 +95,55 @@ func TestQ56_Runbooks(t *testing.T) {
 					if strings.Contains(b.text, "pgqueue edit") { // the page expects it to refuse some tasks
 						b.text = strings.TrimSpace(b.text) + " || test $? = 1\n"
 					}
+					if c.kept > 0 { // a retry fails if it is refused for a task
+						b.text = strings.Replace(b.text, "--skip-duplicates --yes\n", "--skip-duplicates --yes || test $? = 1\n", 1)
+					}
 					b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 					r.do(t, b)
 				}
 				if all, right := value[int](t, conn, pending), value[int](t, conn, pending+c.condition); all != c.want || right != c.want {
 					t.Errorf("%d tasks are pending and %d of them right, want %d", all, right, c.want)
 				}
+				if kept := value[int](t, conn, failed); kept != c.kept {
+					t.Errorf("%d tasks are still FAILED, want %d", kept, c.kept)
+				}
 				if value[string](t, conn, unrelated) != before {
 					t.Error("unrelated tasks have changed")
 				}
 			})
 		}
+	}
+}
+
+// The remedy for failures can be followed again after the tasks that made others duplicates have been pruned.
+func TestQ56_Remedies(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	// Each prints the commands that retry and discard, and runs them.
+	for language, follow := range map[string]string{
+		"sql": "select m[1] from pgqueue.diagnose('shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_retryable' \\gexec\n",
+		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`[^`]*skip-duplicates[^`]*' | sed 's/`//; s/duplicates$/& --yes/' | bash -e\n",
+	} {
+		t.Run(language, func(t *testing.T) {
+			t.Parallel()
+			r := reader{page: "docs/operate/runbook.md", db: pgtest.New(t), toldToSetURL: true}
+			defer r.closeTerminals()
+			conn := r.db.Conn(t)
+			const due = " from pgqueue.claim(pgqueue.open_lease('w', namespace => 'shop'), max_tasks => 100, namespace => 'shop');"
+			for _, outage := range []string{"first", "second"} {
+				send := enqueueKeys("'send_mail', active_key => '"+outage+"' || n, namespace => 'shop'", "10")
+				execute(t, conn, send+"select pgqueue.fail(id, lease_number, 'down', namespace => 'shop')"+due+send)
+				r.do(t, block{line: 1, language: language, text: follow})
+				if pending := value[int](t, conn, countTasks+" where status = 'READY'"); pending != 10 {
+					t.Errorf("%d tasks are pending for the 10 keys of the %s outage", pending, outage)
+				}
+				execute(t, conn, "select pgqueue.complete(id, lease_number, namespace => 'shop')"+due)
+				execute(t, conn, "select pgqueue.prune(retention => '0', namespace => 'shop')")
+			}
+			if discarded := value[int](t, conn, countTasks+" where status = 'DISCARDED'"); discarded != 20 {
+				t.Errorf("%d of 20 duplicates were discarded", discarded)
+			}
+		})
 	}
 }
 

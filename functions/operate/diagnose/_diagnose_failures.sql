@@ -67,8 +67,9 @@ begin
 				'the waiting, superseded and expired tasks and their last errors. '
 				'Fix the cause; the waiting ones are retried automatically.'
 				else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
-			else format('the permanently failed tasks. Fix the cause, then retry them: %s.',
-				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace))
+			else format('the permanently failed tasks. Fix the cause, then retry them: %s. Discard any duplicates that this skips: %s.',
+				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace),
+				pgqueue._bulk_command('discard duplicates', '{FAILED,LOST}', n.name, p_namespace))
 		end
 		|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`.',
 			n.name, p_namespace)
