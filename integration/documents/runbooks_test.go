@@ -3,6 +3,7 @@
 package documents_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -38,6 +39,8 @@ func failAll(message string) string {
 func enqueueKeys(arguments, count string) string {
 	return "select count(pgqueue.enqueue_unique(" + arguments + ", max_attempts => 1)) from generate_series(1, " + count + ") n;"
 }
+
+var retryCommand = regexp.MustCompile(`pgqueue retry .*--(yes|json)`)
 
 // Each recipe of both runbooks runs beside held keys, and beside failures of another queue and type with the same errors.
 func TestQ56_Runbooks(t *testing.T) {
@@ -96,7 +99,7 @@ func TestQ56_Runbooks(t *testing.T) {
 						b.text = strings.TrimSpace(b.text) + " || test $? = 1\n"
 					}
 					if c.kept > 0 { // a retry fails if it is refused for a task
-						b.text = strings.Replace(b.text, "--skip-duplicates --yes\n", "--skip-duplicates --yes || test $? = 1\n", 1)
+						b.text = retryCommand.ReplaceAllString(b.text, "{ $0 || test $$? = 1; }")
 					}
 					b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 					r.do(t, b)
@@ -121,7 +124,7 @@ func TestQ56_Remedies(t *testing.T) {
 	t.Parallel()
 	// Each prints the commands that retry and discard, and runs them.
 	for language, follow := range map[string]string{
-		"sql": "select m[1] from pgqueue.diagnose('shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_retryable' \\gexec\n",
+		"sql": "select m[1] from pgqueue.diagnose(namespace => 'shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_retryable' \\gexec\n",
 		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`[^`]*skip-duplicates[^`]*' | sed 's/`//; s/duplicates$/& --yes/' | bash -e\n",
 	} {
 		t.Run(language, func(t *testing.T) {
