@@ -81,7 +81,7 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 			Exec(t, e.Pool, `select pgqueue.declare_schedule('sums', '{"task_name": "send", "active_key": "sums"}', every => '1 hour',
 				catch_up => '1 day', namespace => $1)`, e.NS)
 			for _, key := range []string{"sums", "sums", "other", "other"} {
-				id := sendItems(t, e, `"active_key": "`+key+`", "scheduled_at": "2030-01-01T00:00:00Z"`)[0]
+				id := sendItems(t, e, `"active_key": "`+key+`", "scheduled_at": "2020-01-01T00:00:00Z"`)[0]
 				e.Settle(t, id, gen.TaskStatusFailed)
 				selected = append(selected, id)
 			}
