@@ -101,6 +101,8 @@ var scans = map[string]scan{
 	"list_stuck_handlers":     {3, "samples 2,000 running tasks"},
 	"list_unhandled":          {3, "samples the newest 1,000 tasks"},
 	"explain_key":             {16, "searches the newest 5,000 tasks for a free key"},
+	"explain_duplicates":      {2, "searches the leased tasks for those that await archiving"},
+	"list_retryable":          {2, "as explain_duplicates, if it skips duplicates"},
 	"find_tasks":              {12, "searches in steps until its time limit"},
 	"release_stale":           {3, "checks 10,000 keys"},
 	"archive_step":            {8, "checks the tasks that have a lease, and 1,000 others"},

@@ -15,24 +15,25 @@ declare
 	v_tasks record;
 	v_hashes uuid[];
 begin
+	with catching_up as materialized (
+		select s.task ->> 'task_name' as name, s.task ->> 'active_key' as key from pgqueue.schedule s
+		where s.namespace = p_namespace and s.catch_up > interval '0'
+	)
 	select array_agg(t.id) as ids, array_agg(t.name) as names, array_agg(t.active_key) as keys, array_agg(t.lock_key) as hashes,
 		array_agg(t.payload_time) as times, array_agg(t.latest) as latest, array_agg(i.ordinal <= cardinality(p_selected)) as selected
 	into v_tasks
 	from unnest(p_selected || p_others) with ordinality i (id, ordinal)
 	cross join lateral (
 		select o.id, o.name, o.status, o.active_key, o.lock_key, {{ template "payload time" "o" }} as payload_time,
-			o.scheduled_at <= o.created_at as may_be_tick, o.requested_at is not null as latest
+			(o.scheduled_at <= o.created_at) is true as may_be_tick, o.requested_at is not null as latest
 		from pgqueue.task o
 		where o.namespace = p_namespace and o.id = i.id
 		limit 1
 	) t
 	where t.lock_key is not null and t.status in ('FAILED', 'LOST', 'DISCARDED')
 		-- Each run of a schedule with catch_up stands for its own time. A task does not record its schedule.
-		and (t.may_be_tick and not t.latest and exists (
-			select from pgqueue.schedule s
-			where s.namespace = p_namespace and s.catch_up > interval '0' and s.task ->> 'task_name' = t.name
-				and (s.task ->> 'active_key' <> t.active_key) is not true
-		)) is not true;
+		and not (t.may_be_tick and not t.latest
+			and exists (select from catching_up s where s.name = t.name and (s.key is null or s.key = t.active_key)));
 	if v_tasks.ids is null then
 		return;
 	end if;
