@@ -63,6 +63,16 @@ var repairs = []Mutation{
 		Tests: "TestQ56_Model",
 	},
 	{
+		Name:  "child skipped although a parent needs it",
+		Edits: []Edit{{"_explain_duplicates", "bool_and(", "bool_or("}},
+		Tests: "TestQ56_SkipsDuplicates",
+	},
+	{
+		Name:  "child skipped as a duplicate of itself",
+		Edits: []Edit{{"_explain_duplicates", "<> e.awaited_id::text", "<> ''"}},
+		Tests: "TestQ56_SkipsDuplicates",
+	},
+	{
 		Name:  "awaited duplicate skipped silently",
 		Edits: []Edit{{"_explain_duplicates", "e.kind = 'child' and v_replacements ? e.task_id::text", "e.kind = 'child'"}},
 		Tests: "TestQ56_WarnsOfAwaitedDuplicates",

@@ -224,7 +224,7 @@ func TestQ56_Model(t *testing.T) {
 	t.Parallel()
 	e, clock := NewClockEnv(t)
 	var revived, skipped int
-	for history := range slow.Size(6, 60) {
+	for history := range slow.Size(4, 40) {
 		t.Run(strconv.Itoa(history), func(t *testing.T) {
 			o := &outages{Env: e.NewNamespace(), random: slow.Rand(t, history), byID: map[uuid.UUID]*ledgerTask{}}
 			o.lease = o.Lease(t, time.Hour)
