@@ -3,6 +3,8 @@ package sql
 import (
 	"errors"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -45,4 +47,52 @@ func TestR1_RestoreWithoutACLs(t *testing.T) {
 			wantSameDump(t, "renewed after "+first, sortedSchemaDump(restored), granted)
 		}
 	}
+}
+
+// U2: until a restore has built the primary keys, calls that rely on them fail, instead of storing rows that collide with the dump's.
+func TestU2_RestoreBesideClients(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	calls := []string{
+		"enqueue('send', active_key => 'single')",
+		"enqueue('send', window_key => 'single', window_length => '1 hour')",
+		"enqueue_arrays('{send,send}', active_keys => '{first,second}')",
+		"run_job(gen_random_uuid(), 'wake')",
+		"declare_task('send')",
+	}
+	source, s, dump := newMigratedDatabase(t), newDatabase(t), filepath.Join(t.TempDir(), "dump")
+	execute(t, source.connect(t), "select pgqueue."+strings.Join(calls, "; select pgqueue."))
+	source.mustRun(t, "pg_dump", "-Fc", "-f", dump)
+
+	s.mustRun(t, "pg_restore", "--section=pre-data", dump)
+	client := s.connect(t)
+	noIndex := regexp.MustCompile(`no unique or exclusion constraint|_pkey".* does not exist`)
+	for _, call := range calls {
+		if _, err := client.Exec(t.Context(), "select pgqueue."+call); err == nil || !noIndex.MatchString(err.Error()) {
+			t.Errorf("%s before the primary keys exist: %v", call, err)
+		}
+	}
+	s.mustRun(t, "pg_restore", "--section=data", "--section=post-data", dump)
+	for _, call := range calls[:3] {
+		wantResult(t, client, "select distinct disposition from pgqueue."+call, "REUSED")
+	}
+}
+
+// U2: a restore that loses a deadlock against a worker can leave a partition detached.
+func TestU2_DetachedPartitionIsReported(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s := newMigratedDatabase(t)
+	s.fill(t)
+	conn := s.connect(t)
+	schema := s.dump(t, "--schema-only")
+	for _, table := range []string{"pgqueue.task_live", "pgqueue.task_history"} {
+		execute(t, conn, "alter table pgqueue.task detach partition "+table)
+		if err := Migrate(t.Context(), conn); err == nil || !strings.Contains(err.Error(), table+" is not attached") {
+			t.Errorf("without %s, Migrate returns %v", table, err)
+		}
+		s.applyRemedies(t, "server", "CRITICAL Table "+table+" is not attached")
+	}
+	wantSameDump(t, "after the remedies", s.dump(t, "--schema-only"), schema)
+	s.wantQueueWorks(t)
 }

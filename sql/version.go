@@ -110,8 +110,8 @@ func (s state) mismatchWarning() string {
 
 var tableStatement = regexp.MustCompile(`(?m)^\s*(create|drop) table pgqueue\.(\w+)`)
 
-// checkComplete returns an error if a table that the migrations create is missing or has no primary key. That happens if a restore leaves
-// out tables, or the dump's post-data section, which has the keys and indexes.
+// checkComplete returns an error if a table that the migrations create is missing, has no primary key or is a detached partition. That
+// happens if a restore has errors, or leaves out tables or the dump's post-data section, which has the keys and indexes.
 func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 	var tables []string
 	for _, m := range loaded {
@@ -121,9 +121,9 @@ func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) erro
 			}
 		}
 	}
-	var missing, keyless string
+	var missing, keyless, detached string
 	err := withMigrationTx(ctx, conn, func(tx pgx.Tx) error {
-		return scanScript(ctx, tx, "incomplete tables", []any{tables}, &missing, &keyless)
+		return scanScript(ctx, tx, "incomplete tables", []any{tables}, &missing, &keyless, &detached)
 	})
 	switch {
 	case err != nil:
@@ -132,6 +132,8 @@ func checkComplete(ctx context.Context, conn *pgx.Conn, loaded []migration) erro
 		return fmt.Errorf("schema pgqueue lacks the tables %s: restore it from a dump that has all of its tables", missing)
 	case keyless != "":
 		return fmt.Errorf("tables such as pgqueue.%s have no primary key: finish the restore, for example with pg_restore --section=post-data", keyless)
+	case detached != "":
+		return fmt.Errorf("table pgqueue.%s is not attached to pgqueue.task: run the statement that pgqueue.diagnose() suggests", detached)
 	}
 	return nil
 }

@@ -53,10 +53,11 @@ end
 $$;
 {{ end }}
 
-{{- /* Of the tables in $1, those that are missing, and one that has no primary key. Each is '' if there is none. */ -}}
+{{- /* Of the tables in $1, those that are missing, one that has no primary key, and a detached partition. Each is '' if there is none. */ -}}
 {{- define "incomplete tables" -}}
 select coalesce(string_agg(t.name, ', ') filter (where c.oid is null), ''),
-	coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), '')
+	coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), ''),
+	coalesce(min(t.name) filter (where t.name in ('task_live', 'task_history') and not c.relispartition), '')
 from unnest($1::text[]) t (name)
 left join pg_class c on c.relnamespace = to_regnamespace('pgqueue') and c.relname = t.name
 left join pg_index i on i.indrelid = c.oid and i.indisprimary

@@ -35,7 +35,8 @@ begin
 			v_lock_timeout := current_setting('lock_timeout');
 			begin
 				perform pgqueue._set_lock_timeout('50ms');
-				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due) on conflict do nothing;
+				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due)
+				on conflict (namespace, name) do nothing;
 				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			exception when lock_not_available then
 				-- Another session has inserted the row and not yet committed. This session cannot see the row's due time, so it treats the

@@ -19,7 +19,7 @@ begin
 	lock table pgqueue.role_grant in share row exclusive mode;
 	insert into pgqueue.role_grant (namespace, role_name, kind)
 	values (coalesce(p_namespace, ''), p_role_name, p_kind)
-	on conflict do nothing;
+	on conflict (namespace, role_name, kind) do nothing;
 	if found then
 		perform pgqueue._audit(coalesce(p_namespace, ''), 'grant_' || lower(p_kind::text collate "C"),
 			jsonb_build_object('role_name', p_role_name));

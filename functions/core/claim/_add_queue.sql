@@ -13,7 +13,8 @@ begin
 		v_lock_timeout := current_setting('lock_timeout');
 		begin
 			perform pgqueue._set_lock_timeout('50ms');
-			insert into pgqueue.queue (namespace, name) values (p_namespace, p_queue) on conflict do nothing;
+			insert into pgqueue.queue (namespace, name) values (p_namespace, p_queue)
+			on conflict (namespace, name) do nothing;
 			perform pgqueue._set_lock_timeout(v_lock_timeout);
 		exception when lock_not_available then
 			return;

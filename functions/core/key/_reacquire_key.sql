@@ -21,7 +21,8 @@ begin
 		where l.namespace = p_namespace and l.key = p_key
 		returning l.task_id into v_holder;
 		if not found then
-			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, p_key, p_task_id) on conflict do nothing;
+			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, p_key, p_task_id)
+			on conflict (namespace, key) do nothing;
 			if found then
 				return null;
 			end if;

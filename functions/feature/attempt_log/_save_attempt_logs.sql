@@ -19,6 +19,6 @@ begin
 	select p_namespace, i.id, i.number, i.log
 	from unnest(p_task_ids, p_lease_numbers, p_statuses, p_logs) i (id, number, status, log)
 	where i.status is not null and i.log is not null
-	on conflict do nothing;
+	on conflict (namespace, task_id, lease_number) do nothing;
 end
 $$;

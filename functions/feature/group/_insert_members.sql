@@ -75,6 +75,6 @@ begin
 	where i.task_id <> i.group_id
 	-- All callers insert rows in the same order, so that concurrent inserts cannot deadlock.
 	order by i.group_id, i.task_id, i.joined_at, i.state desc
-	on conflict do nothing;
+	on conflict (namespace, group_id, task_id) do nothing;
 end
 $$;

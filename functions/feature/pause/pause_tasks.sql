@@ -19,7 +19,8 @@ declare
 	v_pauses bigint;
 	v_ids uuid[];
 begin
-	insert into pgqueue.pause (namespace, key, kind, paused_at) values (v_namespace, v_key, v_kind, v_now) on conflict do nothing;
+	insert into pgqueue.pause (namespace, key, kind, paused_at) values (v_namespace, v_key, v_kind, v_now)
+	on conflict on constraint pause_pkey do nothing;
 	if not found then
 		return false;
 	end if;

@@ -58,7 +58,7 @@ begin
 		v_bytes := octet_length(v_value::text);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
 		values (v_namespace, v_id, v_task.generation, send_signal.name, v_bytes, v_now, v_value)
-		on conflict do nothing;
+		on conflict on constraint signal_pkey do nothing;
 		v_stored := found;
 	end if;
 	select count(g.value) as signals, sum(g.bytes) as bytes, bool_or(g.name = send_signal.name and g.value is not null) as sent,

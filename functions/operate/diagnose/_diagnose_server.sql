@@ -22,10 +22,18 @@ having bool_or(d.setting::boolean) filter (where d.role_name is null) and not pg
 union all
 select 'server', 'CRITICAL', null,
 	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),
-	'Finish the restore, for example with pg_restore --section=post-data.'
+	'Stop the clients and finish the restore, for example with pg_restore --section=post-data. '
+	'If that reports duplicate keys, restore into an empty database.'
 from pgqueue._queue_tables() t
 where not exists (select from pg_index i where i.indrelid = t.id and i.indisprimary)
 having count(*) > 0
+union all
+select 'server', 'CRITICAL', null,
+	format('Table %s is not attached to pgqueue.task, as after a restore with errors, so many calls miss its tasks.', p.id),
+	format('`alter table pgqueue.task attach partition %s %s`', p.id, p.bounds)
+from (values (to_regclass('pgqueue.task_live'), 'for values from (minvalue) to (maxvalue)'),
+	(to_regclass('pgqueue.task_history'), 'default')) p (id, bounds)
+where p.id is not null and pg_partition_root(p.id) is null
 union all
 select 'notify_queue', case when u.used < 0.5 then 'WARNING' else 'CRITICAL' end::pgqueue.severity, null,
 	format('The server''s notification queue is %s%% full. When it is full, every commit that notifies fails.',

@@ -63,7 +63,7 @@ begin
 		case when c.disposition = 'REPLACED' then c.new_id end
 	from rows from (unnest(p_task_ids), unnest(v_ids), unnest(receipts)) c (original_id, new_id)
 	where c.task_id <> c.original_id and c.disposition <> 'REUSED'
-	on conflict do nothing;
+	on conflict (namespace, original_id, request_hash) do nothing;
 	foreach v_copy in array receipts loop
 		v_task_id := p_task_ids[v_copy.ordinal];
 		continue when (v_copy.task_id <> v_task_id) is not true;

@@ -62,11 +62,16 @@ def check_compatible(session: Session, version: int) -> None:
 
 def check_complete(session: Session) -> None:
     names = literal("{" + ",".join(tables()) + "}")
-    missing, keyless = session.transact(render("incomplete tables").replace("$1", names))
+    missing, keyless, detached = session.transact(render("incomplete tables").replace("$1", names))
     if missing:
         raise MigrationError(f"schema pgqueue lacks the tables {missing}: restore it from a dump that has all of them")
     if keyless:
         raise MigrationError(
             f"tables such as pgqueue.{keyless} have no primary key: finish the restore, "
             "for example with pg_restore --section=post-data"
+        )
+    if detached:
+        raise MigrationError(
+            f"table pgqueue.{detached} is not attached to pgqueue.task: "
+            "run the statement that pgqueue.diagnose() suggests"
         )
