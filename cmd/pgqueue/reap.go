@@ -13,8 +13,9 @@ func newReapCommand(a *app) *cobra.Command {
 		Use:   "reap",
 		Short: "Reclaim tasks from workers whose lease expired",
 		Long: `Reclaims tasks from workers whose lease has expired. A task becomes READY if it
-has attempts left, and LOST otherwise. Workers do this automatically, so the
-command is only needed when none is running.`,
+has attempts left, and LOST otherwise. A task with a longer lease of its own
+waits for that. Workers do this automatically, so the command is only needed
+when none is running.`,
 		Example: `  pgqueue reap`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

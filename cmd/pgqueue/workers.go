@@ -18,7 +18,8 @@ func newWorkersCommand(a *app) *cobra.Command {
 		Short: "List workers and their running task counts",
 		Long: `Lists workers' leases. LEASE is the time left without another heartbeat. Once a
 lease is EXPIRED, other workers or pgqueue reap reclaim its tasks, and the
-worker is listed as LOST for a day.`,
+worker is listed as LOST for a day. A task with a longer lease of its own waits
+for that; pgqueue task shows until when.`,
 		Example: `  pgqueue workers
   pgqueue workers --json | jq 'select(.expired)'`,
 		Args: flagsOnly,

@@ -6,8 +6,8 @@
 -- the result is false. If the wait times out, the heartbeat's session is assumed to be stalled, and the result is true although this
 -- function has not locked the row.
 --
--- p_heartbeat_age: see _lock_running.
-create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_heartbeat_age interval)
+-- p_renewed_at: see _lock_running.
+create or replace function pgqueue._lock_expired_lease(p_lease pgqueue.lease, p_now timestamptz, p_renewed_at timestamptz)
 returns boolean
 language plpgsql
 volatile
@@ -17,7 +17,7 @@ declare
 	v_has_tasks boolean;
 begin
 	begin
-		v_has_tasks := pgqueue._lock_running(p_lease.namespace, p_lease.id, p_heartbeat_age, 1, null) is not null;
+		v_has_tasks := pgqueue._lock_running(p_lease.namespace, p_lease.id, p_renewed_at, p_now, 1, null) is not null;
 		-- Roll back to unlock the task that _lock_running locked. Waiting for the lease's row while holding a task's lock could deadlock
 		-- (see "Lock order" in functions/README.md).
 		raise no_data_found;

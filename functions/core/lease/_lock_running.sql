@@ -1,10 +1,10 @@
 -- Locks up to p_limit running tasks of a lease in ID order, and returns their IDs, or null if there are none. It skips the tasks that
 -- another transaction has locked, and those in p_except.
 --
--- p_heartbeat_age: the time since the lease's last heartbeat. A task is also skipped if its own minimum lease length ("lease" in
--- task.policy) is longer than this time. Pass null to ignore these minimums.
+-- p_renewed_at: the last heartbeat of a lease that has expired by p_now. A task is also skipped if its own lease is not over by then (see
+-- _reclaimable_at). Pass null to ignore the tasks' own leases.
 create or replace function pgqueue._lock_running(
-	p_namespace text, p_lease_id uuid, p_heartbeat_age interval, p_limit bigint, p_except uuid[])
+	p_namespace text, p_lease_id uuid, p_renewed_at timestamptz, p_now timestamptz, p_limit bigint, p_except uuid[])
 returns uuid[]
 language plpgsql
 volatile
@@ -22,7 +22,7 @@ begin
 			from pgqueue.task_live t
 			where t.namespace = p_namespace and t.id = r.id and t.status = 'RUNNING' and (t.lease_id = p_lease_id) is true
 				and (t.id = any (p_except)) is not true
-				and ((t.policy ->> 'lease')::bigint * interval '1 millisecond' > p_heartbeat_age) is not true
+				and pgqueue._reclaimable_at(p_now, p_renewed_at, t.policy) <= p_now
 				and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 			limit 1
 			for no key update skip locked

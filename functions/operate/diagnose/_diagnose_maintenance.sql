@@ -33,18 +33,35 @@ begin
 				(select r.length from pgqueue._retention(p_namespace, v_old.status, v_old.name, v_old.queue) r)));
 	end loop;
 	return query
+	with expired as materialized (
+		-- reap_at: when reap_lost has work, which is to reclaim a task or to close a lease that has none.
+		select e.id, e.worker, e.expires_at, coalesce(r.first_at, e.expires_at) as reap_at
+		from pgqueue.lease e
+		cross join lateral (
+			select min(pgqueue._reclaimable_at(e.expires_at, e.renewed_at, t.policy)) as first_at
+			from (
+				select o.status, o.policy from pgqueue.task_live o
+				where o.namespace = p_namespace and o.lease_id between e.id and e.id
+				order by o.lease_id limit {{ template "max scanned" }}
+			) t
+			where t.status = 'RUNNING'
+		) r
+		where e.namespace = p_namespace and e.expires_at <= p_now
+	)
 	select 'expired_leases', 'WARNING'::pgqueue.severity, p_namespace,
 		format('%s stopped sending heartbeats%s %s ago, and the running tasks have not been reclaimed.',
 			case l.expired when 1 then '1 worker' else l.expired || ' workers' end, case when l.expired > 1 then ', the first' end,
 			pgqueue._format_duration(p_now - l.since)),
 		'`select pgqueue.reap_lost()`, until it reclaims nothing. Workers do this automatically. '
 		'Without them, schedule pgqueue.maintain(), for example with pg_cron.'
-	from (
-		select count(*) as expired, min(e.expires_at) as since
-		from pgqueue.lease e
-		where e.namespace = p_namespace and e.expires_at <= v_expired_by
-	) l
+	from (select count(*) as expired, min(e.expires_at) as since from expired e where e.reap_at <= v_expired_by) l
 	where l.expired > 0
+	union all
+	select 'expired_leases', 'OK', p_namespace,
+		format('Worker %s has stopped sending heartbeats, but its tasks have their own lease: the first can be reclaimed at %s. '
+			'If you are sure that the process is gone, `select pgqueue.close_lease(%L, namespace => %L)` requeues them now.',
+			l.worker, date_trunc('second', l.reap_at), l.id, p_namespace), null
+	from (select e.* from expired e where e.reap_at > p_now order by e.reap_at, e.id limit 1) l
 	union all
 	select 'retention', 'WARNING', p_namespace,
 		format('Pruning is overdue: some tasks should have been deleted %s ago.', pgqueue._format_duration(v_overdue)),

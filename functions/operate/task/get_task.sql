@@ -17,13 +17,16 @@ begin
 	select t.namespace, t.id, t.name, t.queue, t.status, pgqueue._blocked_by(t.claimable, t.waits_for),
 		t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, pgqueue._no_lease()), t.lease_number,
-		coalesce(l.worker, t.worker), l.expires_at,
+		coalesce(l.worker, t.worker),
+		case when t.status = 'RUNNING' then pgqueue._reclaimable_at(coalesce(l.expires_at, l.lost_at), l.renewed_at, t.policy)
+			else l.expires_at end,
 		coalesce(t.active_key, case when t.lock_key is not null then '' end), -- no key is empty, so this marks a derived one
 		t.payload, t.metadata, t.resource_keys, t.policy, t.result, t.progress
 	into v_task
 	from pgqueue.task t
 	left join lateral (
-		select o.worker, o.expires_at from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1
+		select o.worker, o.expires_at, o.lost_at, o.renewed_at
+		from pgqueue.lease o where o.namespace = v_namespace and o.id = t.lease_id limit 1
 	) l on true
 	where t.namespace = v_namespace and t.id = get_task.task_id;
 	if not found then
