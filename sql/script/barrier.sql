@@ -26,6 +26,23 @@ format(case
 	end if;
 {{- end }}
 
+{{- /*
+A step of maintenance can outlast the upgrade's wait for the barrier, and is repeated immediately while work is left. So these functions
+first share an advisory lock, which the upgrade takes while other calls still run. They wait for it before they hold any other lock.
+run_job returns instead, or else every worker would find the jobs overdue, and each job would occupy one of its connections.
+*/ -}}
+{{- define "maintenance lock" }}hashtextextended('pgqueue.maintenance', 0){{ end }}
+
+{{- define "hold back maintenance" -}}
+case
+			when p.proname = 'run_job' then $step$if not pg_try_advisory_xact_lock_shared({{ template "maintenance lock" }}) then
+		return row('1 second', '{}', 0, 0, 0)::pgqueue.job_run;
+	end if;$step$
+			when p.proname in ('archive_step', 'drain_step', 'maintain', 'prune', 'prune_step', 'reap_lost', 'release_stale', 'wake_step')
+				then $step$perform pg_advisory_xact_lock_shared({{ template "maintenance lock" }});$step$
+		end
+{{- end }}
+
 {{- define "add barrier" }}
 do $barrier$
 declare
@@ -43,12 +60,13 @@ begin
 	revoke all on function pgqueue._upgrade_barrier from public;
 	for v_definition in
 		select replace(pg_get_functiondef(p.oid), p.prosrc, format($body$%sbegin -- upgrade barrier
+	%s
 	perform from pgqueue.schema_migration where false;
 	if to_regproc('pgqueue._upgrade_barrier') is null then
 		%s
 	end if; -- upgrade barrier
 %s; end -- upgrade barrier
-$body$, n.options, {{ template "forward" }},
+$body$, n.options, {{ template "hold back maintenance" }}, {{ template "forward" }},
 			substr(p.prosrc, length(n.options) + 1)))
 		from pg_proc p
 		cross join lateral (select p.proname, substring(p.prosrc from E'^(?:\\s*#[^\\n]*\\n)*')) n (name, options)
@@ -169,6 +187,9 @@ begin
 	-- First take a lock that conflicts with autovacuum but not with reads or writes. The queue keeps running while this statement waits for
 	-- the server to cancel any autovacuum on these tables.
 	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
+	-- Let the running steps of maintenance end, and keep the next ones from starting. This blocks no other call either.
+	perform set_config('lock_timeout', '5s', true);
+	perform pg_advisory_xact_lock({{ template "maintenance lock" }});
 	-- Then lock the tables exclusively, with one deadline for all of them. The 750 ms are less than the default deadlock_timeout (1s). In a
 	-- deadlock, the upgrade therefore times out before the server would abort the application's transaction.
 	v_until := clock_timestamp() + interval '750 milliseconds';
