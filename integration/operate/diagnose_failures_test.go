@@ -2,6 +2,7 @@ package operate_test
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -187,5 +188,42 @@ func TestDiagnose_FailingTypesShareTheSample(t *testing.T) {
 	read := EntriesRead(t, conn, "task_pkey", func() { found = Problems(t, conn, gen.DiagnoseParams{Namespace: &q.NS}) })
 	if types := strings.Count(Show(found), "5 of the last 5 tasks"); types != 20 || read > 9000 {
 		t.Errorf("diagnose reports %d of 20 types, and reads %d entries", types, read)
+	}
+}
+
+// However many types have stray failures, and so share the sample, the outage of a type with a small share of the traffic is reported.
+func TestDiagnose_OutageBesideManyStrayFailures(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	for _, c := range []struct {
+		attempts, strayTypes int
+		want                 string
+	}{
+		{1, 100, "100 of the last 400 tasks of type mail failed, 100 of them permanently"},
+		{2, 100, "100 of the last 400 tasks of type mail failed, 0 of them permanently"},
+		{2, 10, "100 of the last 400 tasks of type mail failed, 0 of them permanently"},
+	} {
+		t.Run(fmt.Sprint(c.attempts, " attempts, ", c.strayTypes, " types"), func(t *testing.T) {
+			if c.attempts > 1 {
+				slow.Long(t)
+			}
+			q := NewFairnessEnv(t)
+			addTasks(t, q, "mail", "mail", 300, "{}")
+			completeTasks(t, q, "mail", 300)
+			for range 100 {
+				addTasks(t, q, "mail", "mail", 1, fmt.Sprintf(`{"max_attempts": %d}`, c.attempts))
+				addTasks(t, q, "waiting", "other", 19, "{}")
+			}
+			failTasks(t, q, "mail", 100)
+			addTasks(t, q, "waiting", "other", 2000, "{}")
+			for i := range c.strayTypes {
+				addTasks(t, q, fmt.Sprint("stray", i), "stray", 5, `{"max_attempts": 1}`)
+			}
+			failTasks(t, q, "stray", 5*c.strayTypes)
+			for range 2 {
+				WantInOutput(t, Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})), c.want)
+				q.ArchiveAll(t)
+			}
+		})
 	}
 }

@@ -131,16 +131,18 @@ func TestDiagnose_ReadOnly(t *testing.T) {
 	database, role := "database "+e.DB.Name, "role current_user in database "+e.DB.Name
 	for _, c := range []struct {
 		database, role string
-		critical       bool
+		want           gen.Severity
 	}{
-		{"default", "on", false},
-		{"on", "off", false},
-		{"on", "on", true},
-		{"on", "default", true},
+		{"default", "on", gen.SeverityUnknown}, // the role's setting hides the server's
+		{"off", "on", ""},
+		{"default", "off", ""},
+		{"on", "off", ""},
+		{"on", "on", gen.SeverityCritical},
+		{"on", "default", gen.SeverityCritical},
 	} {
 		Exec(t, conn, fmt.Sprintf("alter %s set %s to %s; alter %s set %[2]s to %[5]s", database, "default_transaction_read_only", c.database, role, c.role))
 		found := findingsOf(t, e.DB.URL(), "server")
-		if critical := len(found) == 1 && found[0].Severity == gen.SeverityCritical; critical != c.critical {
+		if len(found) != min(len(c.want), 1) || len(found) == 1 && found[0].Severity != c.want {
 			t.Errorf("%+v: found %s", c, Show(found))
 		}
 	}

@@ -9,6 +9,8 @@
 -- - The newest task of the last day that has a failed attempt.
 -- - One of each type in _failing_types that has not reached the rate so far. Only tasks of that type count. This part is chosen for its
 --   failures, so they must fill half of it, or reach the rate among the hour's successes too.
+--
+-- The failing types share that part, so it can be too small to decide. Unless it contradicts them, the counts of the whole hour then do.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -19,10 +21,14 @@ declare
 	v_day_ago constant uuid := pgqueue._min_id_at(p_now - interval '1 day');
 	v_names text[];
 	v_ids uuid[];
+	v_failures bigint[];
+	v_permanent bigint[];
+	v_successes bigint[];
 	v_each_side bigint;
 begin
-	select array_agg(f.task_name), array_agg(f.task_id), greatest(least(1000, 2000 / nullif(count(*), 0)), 25)
-	into v_names, v_ids, v_each_side
+	select array_agg(f.task_name), array_agg(f.task_id), array_agg(f.failures), array_agg(f.permanent), array_agg(f.successes),
+		greatest(least(1000, 2000 / nullif(count(*), 0)), 25)
+	into v_names, v_ids, v_failures, v_permanent, v_successes, v_each_side
 	from pgqueue._failing_types(p_namespace, p_now) f;
 	return query
 	with tasks as not materialized (
@@ -57,12 +63,12 @@ begin
 		) l
 	)
 	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-		format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', n.failed,
-			n.attempted + d.deleted, n.name, n.permanent, e.error),
+		format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', r.failed,
+			r.attempted, n.name, r.permanent, e.error),
 		pgqueue._bulk_command('list',
-			case when n.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
+			case when r.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
 			n.name, p_namespace)
-		|| ' lists ' || case n.permanent
+		|| ' lists ' || case r.permanent
 			when 0 then case when n.unretried then
 				'the waiting, superseded and expired tasks and their last errors. '
 				'Fix the cause; the waiting ones are retried automatically.'
@@ -76,10 +82,12 @@ begin
 		|| case when pgqueue._suggests_outage(e.error) then '' else ' If payloads are wrong, correct them with edit_task.' end
 	from (
 		select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
-			bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since, count(*) over () as failing_types
+			bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since, count(*) over () as failing_types,
+			array_position(v_names, t.name) as ordinal
 		from attempted t
 		group by t.name
-		having count(*) filter (where t.failed) >= 5
+		having count(*) filter (where t.failed) >= count(*) / 10.0 and (count(*) filter (where t.failed) >= 5
+			or 9 * v_failures[array_position(v_names, t.name)] >= v_successes[array_position(v_names, t.name)])
 	) n
 	cross join lateral (
 		-- Successful tasks with a short retention may already be deleted. They are then missing from the sample, and the failure rate looks
@@ -89,19 +97,36 @@ begin
 		-- The estimate includes all deleted successes since the earliest sampled attempt (n.since). If these and n.attempted total less
 		-- than the sample size of 2,000, it also includes deleted successes from earlier in the last hour, up to that total.
 		select greatest(sum(c.tasks) filter (where c.at >= n.since), least(coalesce(sum(c.tasks), 0), 2000 - n.attempted), 0)::bigint
-			as deleted, coalesce(sum(c.tasks) filter (where c.tasks > 0), 0) as successes
+			as deleted, coalesce(sum(c.tasks) filter (where c.tasks > 0), 0) as successes,
+			least(coalesce(sum(c.failed), 0), coalesce(sum(c.failed_and_kept), 0)) as archived_failures
 		from (
-			select s.at, s.successful as tasks
+			select s.at, s.successful as tasks, s.failed, 0 as failed_and_kept
 			from pgqueue.statistic s
 			where s.namespace = p_namespace and s.seconds = 60 and s.at >= p_now - interval '1 hour' and s.name = n.name
 			union all
-			select l.finished_at, 1
+			select l.finished_at, 1, 0, 0
 			from pgqueue._logged l
 			where l.namespace = p_namespace and l.name = n.name and l.status = 'SUCCESSFUL' and l.finished_at >= p_now - interval '1 hour'
 			union all
-			select p_now, -a.tasks from pgqueue._archived a where a.namespace = p_namespace and a.name = n.name and a.status = 'SUCCESSFUL'
+			select p_now, case when a.status = 'SUCCESSFUL' then -a.tasks else 0 end, 0, case when a.status <> 'SUCCESSFUL' then a.tasks end
+			from pgqueue._archived a
+			where a.namespace = p_namespace and a.name = n.name and a.status in ('SUCCESSFUL', 'FAILED', 'LOST')
 		) c
 	) d
+	cross join lateral (
+		select o.*
+		from (
+			select n.failed, n.attempted + d.deleted as attempted, n.permanent, 1 as preference
+			where n.failed >= 5 and (n.name in (select name from evident) or n.failed >= v_each_side
+				or 10 * n.failed >= least(2000, n.failed + d.successes))
+			union all
+			select h.failed, h.failed + d.successes + v_successes[n.ordinal], greatest(v_permanent[n.ordinal], d.archived_failures), 2
+			from (select greatest(v_failures[n.ordinal], d.archived_failures) as failed) h
+		) o
+		where 10 * o.failed >= o.attempted
+		order by o.preference
+		limit 1
+	) r
 	left join lateral (
 		select regexp_replace(min(a.error), '^(.{200}).+', E'\\1...') as error
 		from (
@@ -117,8 +142,6 @@ begin
 		order by count(*) desc, 1
 		limit 1
 	) e on true
-	where 10 * n.failed >= n.attempted + d.deleted
-		and (n.name in (select name from evident) or n.failed >= v_each_side or 10 * n.failed >= least(2000, n.failed + d.successes))
-	order by n.failed desc, n.name;
+	order by r.failed desc, n.name;
 end
 $$;

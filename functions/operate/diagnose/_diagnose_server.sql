@@ -11,14 +11,20 @@ select 'server', 'WARNING'::pgqueue.severity, null::text,
 where pg_is_in_recovery()
 union all
 -- A role may be read-only on purpose, and so may a database in which the queue's roles are not.
-select 'server', 'CRITICAL', null,
-	'The database is read-only, because default_transaction_read_only is on: no task can be enqueued or run.',
-	format('Providers turn it on when the disk is nearly full, so check that first. Turn it off in the provider''s console or the '
+select 'server', case when r.read_only then 'CRITICAL' else 'UNKNOWN' end::pgqueue.severity, null,
+	case when r.read_only then 'The database is read-only, because default_transaction_read_only is on: no task can be enqueued or run.'
+		else 'This session has its own default_transaction_read_only, which hides whether the server is read-only.' end,
+	case when r.read_only then format(
+		'Providers turn it on when the disk is nearly full, so check that first. Turn it off in the provider''s console or the '
 		'server''s configuration. If it is set for the database: `set default_transaction_read_only = off`, then '
 		'`alter database %I reset default_transaction_read_only`, and restart the clients.', current_database())
-from pgqueue._session_defaults('default_transaction_read_only') d
-having bool_or(d.setting::boolean) filter (where d.role_name is null) and not pg_is_in_recovery()
-	and bool_and(d.setting::boolean is not false) filter (where d.role_name is not null) is not false
+		else 'Run the checks without that setting, in the role and in the connection. They write nothing.' end
+from (
+	select bool_or(d.setting::boolean) filter (where d.role_name is null) as read_only
+	from pgqueue._session_defaults('default_transaction_read_only') d
+	having bool_and(d.setting::boolean is not false) filter (where d.role_name is not null) is not false
+) r
+where r.read_only is not false and not pg_is_in_recovery()
 union all
 select 'server', 'CRITICAL', null,
 	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),

@@ -9,8 +9,10 @@ sleeping, or waiting for a signal or for child tasks (see _await). */ -}}
 {{- end -}}
 -- Returns the task types with at least five failures in the last hour, each with the ID of one of them. That is the median, so a few stray
 -- failures of the type cannot move it away from an outage. Unlike _failed_tasks and _retrying_tasks, this function reads a bounded part of
--- each index, and does not look up attempts.
-create or replace function pgqueue._failing_types(p_namespace text, p_now timestamptz, out task_name text, out task_id uuid)
+-- each index, and does not look up attempts. The counts are those of the tasks that it has read, which include few archived ones.
+create or replace function pgqueue._failing_types(
+	p_namespace text, p_now timestamptz, out task_name text, out task_id uuid, out failures bigint, out permanent bigint,
+	out successes bigint)
 returns setof record
 language plpgsql
 stable
@@ -23,7 +25,9 @@ begin
 	select o.requeued_at into v_first {{ $requeued }} v_since order by o.requeued_at limit 1;
 	v_moments := array(select v_first + (p_now - v_first) * i / 60 from generate_series(0, 59) i where v_first is not null);
 	return query
-	select t.name, percentile_disc(0.5) within group (order by t.id)
+	select t.name, percentile_disc(0.5) within group (order by t.id) filter (where {{ template "has failed" }}),
+		count(*) filter (where {{ template "has failed" }}),
+		count(*) filter (where t.status in ('FAILED', 'LOST')), count(*) filter (where t.status = 'SUCCESSFUL')
 	from (
 		-- Retrying tasks: the latest ones, and a few from all over the hour. Each may be on another page.
 		(select {{ $columns }} {{ $requeued }} v_since order by o.requeued_at desc limit 1000)
@@ -58,8 +62,8 @@ begin
 		) h
 		where c.namespace = p_namespace and c.status in ('FAILED', 'LOST')
 	) t
-	where greatest(t.started_at, t.finished_at) >= v_since and {{ template "has failed" }}
+	where greatest(t.started_at, t.finished_at) >= v_since
 	group by t.name
-	having count(*) >= 5;
+	having count(*) filter (where {{ template "has failed" }}) >= 5;
 end
 $$;
