@@ -34,7 +34,11 @@ func migrateVersions(ctx context.Context, conn *pgx.Conn, loaded []migration, no
 			return 0, 0, err
 		}
 	}
-	if found.needsWork(newest) {
+	missing, err := missingFunctions(ctx, conn, loaded, found, withMigrationTx)
+	if err != nil {
+		return 0, 0, err
+	}
+	if found.needsWork(newest) || missing != "" {
 		if m.pooled, err = isPooled(ctx, conn); err != nil {
 			return 0, 0, err
 		}
@@ -55,8 +59,8 @@ func migrateVersions(ctx context.Context, conn *pgx.Conn, loaded []migration, no
 	return before, newest, m.reportReplication(ctx, found)
 }
 
-// migrate takes the migration lock, and installs or upgrades the schema, repairs its recorded version or finishes an interrupted upgrade,
-// as needed. It returns the state of the database before these changes.
+// migrate takes the migration lock, and installs or upgrades the schema, repairs its functions or its recorded version, or finishes an
+// interrupted upgrade, as needed. It returns the state of the database before these changes.
 func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	unlock, err := lock(ctx, m.conn, m.pooled, m.notify)
 	if err != nil {
@@ -64,6 +68,9 @@ func (m migrator) migrate(ctx context.Context) (found state, err error) {
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 
+	if err := m.reinstallFunctions(ctx); err != nil {
+		return found, err
+	}
 	newest := len(m.loaded)
 	if found, err = m.readState(ctx); err != nil {
 		return found, err
@@ -104,16 +111,24 @@ func (m migrator) install(ctx context.Context) error {
 	return m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded}.apply(ctx, tx) })
 }
 
-// upgrade applies all migrations after the given version in one transaction. It first commits the barrier, a check at the start of every
-// public function that makes new calls wait during that transaction. If the transaction fails, upgrade removes the barrier.
+// upgrade applies all migrations after the given version in one transaction.
 func (m migrator) upgrade(ctx context.Context, from int) error {
 	if err := checkOwner(ctx, m.conn); err != nil {
 		return err
 	}
-	if err := m.run(ctx, script{From: from}, "check upgrade", "add barrier", "await transactions"); err != nil {
+	if err := m.run(ctx, script{From: from}, "check upgrade"); err != nil {
 		return err
 	}
-	err := m.commit(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
+	return m.behindBarrier(ctx, func(tx pgx.Tx) error { return plan{loaded: m.loaded, from: from, online: true}.apply(ctx, tx) })
+}
+
+// behindBarrier runs work, which replaces the functions, in one transaction. It first commits the barrier, a check at the start of every
+// public function that makes new calls wait during that transaction. If the transaction fails, it removes the barrier.
+func (m migrator) behindBarrier(ctx context.Context, work func(tx pgx.Tx) error) error {
+	if err := m.run(ctx, script{}, "add barrier", "await transactions"); err != nil {
+		return err
+	}
+	err := m.commit(ctx, work)
 	if err == nil || m.conn.IsClosed() {
 		// a closed connection cannot remove the barrier, but the barrier blocks calls only during an upgrade's transaction, and the next
 		// migration removes it

@@ -38,15 +38,12 @@ func (p plan) migration(i int) (string, error) {
 		t.renderIfDefined("before " + m.name)
 	}
 	if upgrade && m.functions != "" {
-		var err error
-		if data.Signatures, err = signatures(m.functions); err != nil {
+		functions, err := replaceFunctions(p.loaded)
+		if err != nil {
 			return "", err
 		}
 		head, tail, _ := strings.Cut(source, m.functions)
-		t.WriteString(head)
-		t.render(data, "remove functions")
-		t.WriteString(m.functions)
-		t.render(data, "retire objects")
+		t.WriteString(head + functions)
 		source = tail
 	}
 	t.WriteString(source + "\n")
@@ -63,6 +60,17 @@ func (p plan) migration(i int) (string, error) {
 	if newest && !p.online && upgrade {
 		t.render(data, "drop retired", "show notes")
 	}
+	return t.String(), t.err
+}
+
+// replaceFunctions returns the SQL that replaces the installed functions with those of the newest migration.
+func replaceFunctions(loaded []migration) (string, error) {
+	var t text
+	data, functions := script{After: afterSteps(loaded)}, loaded[len(loaded)-1].functions
+	data.Signatures, t.err = signatures(functions)
+	t.render(data, "remove functions")
+	t.WriteString(functions)
+	t.render(data, "retire objects")
 	return t.String(), t.err
 }
 

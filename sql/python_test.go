@@ -98,6 +98,14 @@ func TestHistoryPythonMigrator(t *testing.T) {
 	mustMigrateInPython(t, "..", s.url(t))
 	wantSameDump(t, "the install", s.dump(t), installed)
 
+	execute(t, conn, "drop function pgqueue.get_task")
+	for _, c := range []struct{ role, want string }{{"postgres", "get_task are missing, and cannot"}, {"owner", "these were missing: get_task"}} {
+		if said := mustMigrateInPython(t, "..", s.as(c.role).url(t)); !strings.Contains(said, c.want) {
+			t.Errorf("as %s, the migrator said %q", c.role, said)
+		}
+	}
+	wantSameDump(t, "the reinstalled functions", s.dump(t), installed)
+
 	wantError := func(root string, db testDB, want string) {
 		t.Helper()
 		if out, err := pythonMigrator(t, root, db.url(t)).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -76,6 +77,19 @@ func TestU2_RestoreBesideClients(t *testing.T) {
 	for _, call := range calls[:3] {
 		wantResult(t, client, "select distinct disposition from pgqueue."+call, "REUSED")
 	}
+}
+
+// U2: new functions could break a schema whose tables match no release, so Migrate only names those that it lacks.
+func TestU2_MissingFunctionsOfAnUnknownSchema(t *testing.T) {
+	slow.Test(t)
+	conn := newMigratedDatabase(t).connect(t)
+	defer func(recorded string) { shapes = recorded }(shapes)
+	shapes = fmt.Sprintln(len(mustLoad(t)), "task:00000000") + shapes
+	execute(t, conn, "drop function pgqueue.get_task")
+	if notes := mustMigrate(t, conn, mustLoad(t)); !strings.Contains(notes, "get_task are missing") || !strings.Contains(notes, "different: task.") {
+		t.Errorf("Migrate says %q", notes)
+	}
+	wantResult(t, conn, "select count(*) from pg_proc where proname in ('get_task', '_upgrade_barrier')", "0")
 }
 
 // U2: a restore that loses a deadlock against a worker can leave a partition detached.

@@ -100,7 +100,8 @@ func Version() (int, error) {
 }
 
 // Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A newer schema is left unchanged,
-// and ErrSchemaTooNew is returned if that schema is incompatible.
+// and ErrSchemaTooNew is returned if that schema is incompatible. If a schema of that version lacks functions, its owner installs them
+// again. Other roles only get a message.
 //
 // Migrate requires PostgreSQL 14 or newer and UTF8 encoding. The settings of conn are left unchanged. If conn goes through a connection
 // pooler, Migrate opens a second connection with the same configuration while it changes the schema.

@@ -54,9 +54,7 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 		if err != nil {
 			return err
 		}
-		// Wrap each migration in a DO block, so that it takes one round trip. Citus also needs the block: for a top-level ALTER TABLE, it
-		// forwards the whole query string to its nodes, including the other statements.
-		migrations[i] = "do $migration$ begin " + migrationPrelude + text + "\nend $migration$"
+		migrations[i] = block(text)
 	}
 	if _, err := tx.Exec(ctx, begin); err != nil {
 		return err
@@ -67,6 +65,12 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 		}
 		return p.explain(m.Migrate(ctx))
 	})
+}
+
+// block wraps statements in a DO block, so that they take one round trip. Citus also needs the block: for a top-level ALTER TABLE, it
+// forwards the whole query string to its nodes, including the other statements.
+func block(statements string) string {
+	return "do $migration$ begin " + migrationPrelude + statements + "\nend $migration$"
 }
 
 // createVersionTable creates VersionTable at version 0, unless it exists. tern does that as a side effect of constructing a Migrator.

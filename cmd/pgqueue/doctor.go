@@ -58,7 +58,7 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 		if err != nil {
 			return err
 		}
-		version, err := checkVersion(installed)
+		version, err := checkVersion(ctx, conn, installed)
 		if err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 			if installed == 0 || !hasProblem(version) {
 				return err
 			}
-			// The schema is outdated, and its checks may fail until it is upgraded. Report the failure as a finding, so that the advice to
+			// The schema is outdated or incomplete, so its checks may fail. Report the failure as a finding, so that the advice to
 			// migrate is still printed.
 			findings = []pgqueue.Finding{{
 				CheckName: "queue", Severity: pgqueue.SeverityUnknown, Description: "The checks of this schema failed: " + explain(err).Message,

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -38,16 +39,23 @@ func sampleSession(ctx context.Context, conn *pgx.Conn) (s session, err error) {
 	return s, err
 }
 
-func checkVersion(version int) (pgqueue.Finding, error) {
+// checkVersion compares the schema's version and functions with those of this binary.
+func checkVersion(ctx context.Context, conn *pgx.Conn, version int) (pgqueue.Finding, error) {
 	f := pgqueue.Finding{CheckName: "program", Severity: pgqueue.SeverityOK}
 	own, err := sql.Version()
 	if err != nil {
 		return f, err
 	}
+	missing, err := sql.MissingFunctions(ctx, conn)
+	if err != nil {
+		return f, err
+	}
 	switch {
+	case len(missing) > 0:
+		f.Severity, f.Remedy = pgqueue.SeverityWarning, new("`pgqueue migrate`, as the schema's owner")
+		f.Description = fmt.Sprintf("The schema is at version %d, but lacks these functions: %s.", version, strings.Join(missing, ", "))
 	case version < own:
-		remedy := "`pgqueue migrate`"
-		f.Severity, f.Remedy = pgqueue.SeverityWarning, &remedy
+		f.Severity, f.Remedy = pgqueue.SeverityWarning, new("`pgqueue migrate`")
 		f.Description = fmt.Sprintf("The schema is at version %d, but this binary requires version %d.", version, own)
 	case version > own:
 		f.Description = fmt.Sprintf("The schema is at version %d, newer than this binary's (%d).", version, own)

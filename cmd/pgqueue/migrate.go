@@ -22,8 +22,8 @@ The queue can stay in use. If an open transaction blocks the migration, the
 command reports that session and retries until Ctrl-C. It lifts the role's
 timeouts, except for index builds through a pooler.
 
-It also repairs the version table after a partial restore, and reports problems
-with logical replication.
+It also installs missing functions, repairs the version table after a partial
+restore, and reports problems with logical replication.
 
 Requires PostgreSQL 14 or newer. Through a pooler, it uses two connections.`,
 		Example: `  pgqueue migrate --database-url postgres://owner@localhost/mydb`,
@@ -57,7 +57,15 @@ func (a *app) migrate(ctx context.Context, conn *pgx.Conn) error {
 	case after > own:
 		a.printf("schema version %d, newer than this binary's (%d): left unchanged\n", after, own)
 	case before == after:
-		a.printf("schema version %d: up to date\n", after)
+		missing, err := sql.MissingFunctions(ctx, conn)
+		if err != nil {
+			return err
+		}
+		state := "up to date"
+		if len(missing) > 0 {
+			state = "incomplete"
+		}
+		a.printf("schema version %d: %s\n", after, state)
 	case before == 0:
 		a.printf("schema installed: version %d\n", after)
 	default:

@@ -90,3 +90,23 @@ func cliDoctor(t *testing.T, bin string) {
 	}
 	CLIWithURL(bin, pgtest.Empty(t).URL()).Fails(t, 1, "", "run: pgqueue migrate", "doctor")
 }
+
+// U2: doctor names the functions that a schema lacks, and migrate installs them, with their grants. Other roles can still migrate.
+func TestU2_MissingFunctions(t *testing.T) {
+	slow.Test(t)
+	NotOnCitus(t, "it installs a schema of its own")
+	t.Parallel()
+	server, conn := StartOwnServer(t, nil)
+	Exec(t, conn, `create role app login; select pgqueue.grant_admin('app'); select pgqueue.enqueue('mail', delay => '1 hour');
+		drop function pgqueue.get_task, pgqueue._diagnose_bloat`)
+	owner := CLIWithURL(CLIBinary(t), server.URL)
+	app := CLIWithURL(CLIBinary(t), server.URL, "PGOPTIONS=-c role=app")
+	id := Value[string](t, conn, "select id::text from pgqueue.task_view")
+
+	app.Fails(t, 1, "", "run: pgqueue migrate", "task", id)
+	WantInOutput(t, app.Fails(t, 1, "", "", "doctor", "--json"), "lacks these functions: _diagnose_bloat, get_task.", "`pgqueue migrate`")
+	WantInOutput(t, app.Run(t, "", "migrate"), ": incomplete")
+	WantInOutput(t, owner.Run(t, "", "migrate"), ": up to date")
+	WantInOutput(t, app.Run(t, "", "task", id), "mail")
+	app.Run(t, "", "doctor")
+}

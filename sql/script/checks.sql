@@ -62,3 +62,20 @@ from unnest($1::text[]) t (name)
 left join pg_class c on c.relnamespace = to_regnamespace('pgqueue') and c.relname = t.name
 left join pg_index i on i.indrelid = c.oid and i.indisprimary
 {{- end }}
+
+{{- /* Of the functions in $1, those that are missing, separated by commas. */ -}}
+{{- define "missing functions" -}}
+select coalesce(string_agg(f.name, ', ' order by f.name), '')
+from unnest($1::name[]) f (name)
+where not exists (select from pg_proc p where p.pronamespace = to_regnamespace('pgqueue') and p.proname = f.name)
+{{- end }}
+
+{{- /* Everything that can reject installing the functions of version .From again. It changes nothing. */ -}}
+{{- define "check reinstall" }}
+do $$
+begin
+{{- template "owner" }}
+end
+$$;
+{{- template "check shape" . }}
+{{- end }}

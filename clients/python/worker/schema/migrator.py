@@ -1,15 +1,18 @@
 """Takes the steps of "How `Migrate` upgrades" in sql/README.md."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from .locks import migration_lock, retry_when_blocked
-from .plan import plan
+from .plan import functions, plan
 from .session import PRELUDE, Connect, MigrationError, Notify, Session, literal
 from .sources import Step, function_file, newest_version, render
-from .state import State, check_compatible, check_complete
+from .state import State, check_compatible, check_complete, missing_functions
 from .timeouts import POOLER_ADVICE, TIMED_OUT, migration_session, without_session_timeouts
 
 CREATE_SCHEMA = "if to_regnamespace('pgqueue') is null then create schema pgqueue; end if;"
+RAISED_EXCEPTION = "P0001"
 NOTES = "select coalesce(current_setting('pgqueue.upgrade_notes', true), '')"
 
 
@@ -26,8 +29,9 @@ def migrate(connect: Connect, notify: Notify) -> int:
         found = State.read(session)
         if found.version == newest_version():
             migrator.commit(render("remove abandoned barrier"))
-        if found.needs_work():
+        if found.needs_work() or missing_functions(session, found):
             with without_session_timeouts(session), migration_lock(session, connect, notify):
+                migrator.reinstall_functions()
                 found = State.read(session)
                 if found.needs_work():
                     migrator.run(found)
@@ -77,6 +81,22 @@ class Migrator:
             self.commit(render("await transactions"))
             self.commit(render("drop retired"))
 
+    def reinstall_functions(self) -> None:
+        """See sql/reinstall.go. The caller holds the migration lock."""
+        if not (missing := missing_functions(self._session, State.read(self._session))):
+            return
+        check_complete(self._session)
+        try:
+            self.commit(block(render("no extension")), render("check reinstall", start=newest_version()))
+        except MigrationError as error:
+            if error.code != RAISED_EXCEPTION:
+                raise
+            self._notify(f"the functions {missing} are missing, and cannot be installed: {error}")
+            return
+        with self._barrier():
+            self.commit(render("close barrier"), block(functions(upgrade=True)))
+        self._notify(f"installed all functions again, because these were missing: {missing}")
+
     def commit(self, *statements: str) -> None:
         """Runs one transaction, and then passes on the notes that it left for the operator."""
         for note in self._transact(*statements, NOTES).splitlines():
@@ -95,10 +115,16 @@ class Migrator:
             raise
 
     def _upgrade(self, start: int) -> None:
-        for name in "check upgrade", "add barrier", "await transactions":
-            self.commit(render(name, start=start))
-        try:
+        self.commit(render("check upgrade", start=start))
+        with self._barrier():
             self._apply(start)
+
+    @contextmanager
+    def _barrier(self) -> Iterator[None]:
+        self.commit(render("add barrier"))
+        self.commit(render("await transactions"))
+        try:
+            yield
         except BaseException:
             if not self._session.raw.closed:  # a barrier that stays blocks nothing, and the next run removes it
                 self._session.transact(render("remove barrier"))

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from .session import MigrationError, Session, literal
-from .sources import Step, newest_version, render, steps, tables
+from .sources import Step, function_names, newest_version, render, steps, tables
 
 
 @dataclass(frozen=True)
@@ -58,6 +58,14 @@ def check_compatible(session: Session, version: int) -> None:
             f"pgqueue than this one ({newest_version()})",
             "PQ010",
         )
+
+
+def missing_functions(session: Session, found: State) -> str:
+    """Their names, separated by commas, if the database has the newest version."""
+    if found.version != newest_version():
+        return ""
+    [missing] = session.transact(render("missing functions").replace("$1", literal("{" + function_names() + "}")))
+    return str(missing)
 
 
 def check_complete(session: Session) -> None:
