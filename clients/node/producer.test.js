@@ -11,7 +11,6 @@ import { Sequelize } from 'sequelize';
 import { DataSource } from 'typeorm';
 import { pool, rows, until, url } from './fixture.js';
 import * as pgqueue from './worker/index.js';
-import { fromEpoch } from './worker/time.js';
 
 const { declareSchedules, declareTask, enqueue, enqueueMany, sendSignal } = pgqueue;
 const builder = knex({ client: 'pg', connection: { connectionString: url } });
@@ -169,12 +168,12 @@ test('options', async () => {
 test('the times of a receipt do not depend on the settings of the session', () => transactions.pg(async (db) => {
   await db.query("set local datestyle = 'SQL, DMY'");
   const times = ['0001-01-01', '0099-03-01', '1883-01-01 00:00:00.5', '1969-12-31 23:59:59.9995', '2000-02-29 23:59:59.999999',
-    '2100-03-01 00:00:00.01', '9999-12-31 23:59:59.999'].map((time) => `${time}Z`);
+    '2100-03-01 00:00:00.01', '5000-01-01 00:00:00.001', '9999-12-31 23:59:59.999', '9999-12-31 23:59:59.999999'].map((time) => `${time}Z`);
   for (const time of [...times, 'infinity', '-infinity']) {
     const { taskId } = await enqueue(db, 'mail', null, { activeKey: time });
     const { rows: [stored] } = await db.query(`update pgqueue.task_live set run_after = $2 where id = $1
-      returning extract(epoch from run_after) as run_after, extract(epoch from created_at) as created_at`, [taskId, time]);
-    const expected = [stored.run_after, stored.created_at].map((seconds) => fromEpoch(Number(seconds)).getTime());
+      returning floor(1000 * extract(epoch from run_after)) as run_after, floor(1000 * extract(epoch from created_at)) as created_at`, [taskId, time]);
+    const expected = [stored.run_after, stored.created_at].map((milliseconds) => new Date(Number(milliseconds)).getTime());
     for (const zone of ['UTC', 'America/New_York', 'Asia/Kathmandu', 'Africa/Monrovia', 'Pacific/Kiritimati']) {
       await db.query(`set local timezone = '${zone}'`);
       const single = await enqueue(db, 'mail', null, { activeKey: time });

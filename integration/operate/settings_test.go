@@ -58,7 +58,7 @@ func TestSettings_ClientEncoding(t *testing.T) {
 	if key := Value[string](t, conn, "select active_key from pgqueue.task_view"); key != "Zürich" {
 		t.Errorf("the CLI stores the key %q", key)
 	}
-	for encoding, warns := range map[string]bool{"LATIN1": true, "UTF8": false} {
+	for encoding, warns := range map[string]bool{"LATIN1": true, "UTF8": false, "UNICODE": false} {
 		var log SyncBuffer
 		pool := e.DB.Pool(t, pgtest.RuntimeParam("client_encoding", encoding))
 		_, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})

@@ -7,6 +7,7 @@ from functools import lru_cache
 
 Duration = float | timedelta  # a number is in seconds
 EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+LATEST = datetime.max.replace(tzinfo=timezone.utc)
 JSON_TIME = re.compile(r"(\d+)-(\d+)-(\d+)T(\d+):(\d+):([\d.]+)[-+](\d+):(\d+)(?::(\d+))?")
 CALENDAR_CYCLE = timedelta(days=146097)  # the calendar repeats after 400 years
 
@@ -21,7 +22,8 @@ def interval(duration: Duration) -> str:
 
 
 def from_epoch(seconds: float) -> datetime:
-    return EPOCH + timedelta(seconds=seconds)
+    """A float rounds the last microseconds of the year 9999 up to a time that datetime lacks."""
+    return EPOCH + min(timedelta(seconds=seconds), LATEST - EPOCH)
 
 
 @lru_cache(maxsize=16)  # the receipts of a batch have few different times
@@ -33,4 +35,4 @@ def from_json(text: str) -> datetime:
     cycles, year = divmod((1 - year if text.endswith("BC") else year) - 2000, 400)
     midnight = datetime(2000 + int(year), int(month), int(day), tzinfo=timezone.utc) - EPOCH + cycles * CALENDAR_CYCLE
     offset = timedelta(hours=zone[0], minutes=zone[1], seconds=zone[2]) * (1 if "+" in text else -1)
-    return from_epoch((midnight + timedelta(hours=hour, minutes=minute, seconds=second) - offset).total_seconds())
+    return EPOCH + (midnight + timedelta(hours=hour, minutes=minute, seconds=second) - offset)

@@ -197,6 +197,7 @@ class Requests(Database):
                 (2000, 2, 29, 23, 59, 59, 999999),
                 (2100, 3, 1, 0, 0, 0, 10),
                 (9999, 12, 31, 23, 59, 59),
+                (9999, 12, 31, 23, 59, 59, 999999),
             ]
         ]
         for zone in "UTC", "America/New_York", "Asia/Kathmandu", "Africa/Monrovia", "Pacific/Kiritimati":
