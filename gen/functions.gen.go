@@ -2098,7 +2098,8 @@ type TaskView struct {
 	LeaseNumber int
 	// The worker that is running the task, or last ran it.
 	Worker *string
-	// When the lease in lease_id expires; null if it is closed.
+	// When a RUNNING task can be reclaimed unless its worker sends a heartbeat: when the lease in lease_id expires, or later if the
+	// task has a longer lease of its own. Null if the worker has closed that lease.
 	LeaseExpiresAt *time.Time
 	// The explicit or derived active key. A derived key is null if the row no longer yields it, as after a move to another queue.
 	ActiveKey *string

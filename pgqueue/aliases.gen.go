@@ -88,7 +88,9 @@ type Severity = gen.Severity
 //		LeaseNumber int
 //		// The worker that is running the task, or last ran it.
 //		Worker *string
-//		// When the lease in LeaseID expires; nil if it is closed.
+//		// When a RUNNING task can be reclaimed unless its worker sends a heartbeat: when the lease in
+//		// LeaseID expires, or later if the task has a longer lease of its own. Nil if the worker has
+//		// closed that lease.
 //		LeaseExpiresAt *time.Time
 //		// The explicit or derived active key. A derived key is nil if the row no longer yields it, as
 //		// after a move to another queue.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -55,10 +54,12 @@ func (s testDB) upgradeBesideMaintenance(t *testing.T, loaded []migration, metho
 			}
 			continue
 		}
-		later.Go(func() error { _, err := conn.Exec(t.Context(), "select pgqueue."+step, pgx.QueryExecModeSimpleProtocol); return err })
-		waiting := fmt.Sprintf("select %d = any (pg_blocking_pids(%d)) from pg_sleep(0.005)", pid, conn.PgConn().PID())
-		for !value[bool](t, monitor, waiting) {
-		}
+		later.Go(func() error {
+			_, err := conn.Exec(t.Context(), "select pgqueue."+step)
+			return err
+		})
+		waiting := fmt.Sprintf("select %d = any (pg_blocking_pids(%d))", pid, conn.PgConn().PID())
+		await(t, step+" to wait for the upgrade", nil, func() bool { return value[bool](t, monitor, waiting) })
 	}
 	execute(t, running, "commit")
 	if err := upgrade.Wait(); err != nil || strings.Contains(notes, "in use") {

@@ -6,6 +6,7 @@ import (
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/pgtest"
+	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
 // cliDoctor tests pgqueue doctor on a healthy database and on an unhealthy one. Where a CLI command is equivalent to a suggested SQL fix,
@@ -93,8 +94,7 @@ func cliDoctor(t *testing.T, bin string) {
 
 // U2: doctor names the functions that a schema lacks, and migrate installs them, with their grants. Other roles can still migrate.
 func TestU2_MissingFunctions(t *testing.T) {
-	slow.Test(t)
-	NotOnCitus(t, "it installs a schema of its own")
+	slow.Long(t)
 	t.Parallel()
 	server, conn := StartOwnServer(t, nil)
 	Exec(t, conn, `create role app login; select pgqueue.grant_admin('app'); select pgqueue.enqueue('mail', delay => '1 hour');

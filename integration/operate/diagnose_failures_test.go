@@ -195,26 +195,26 @@ func TestDiagnose_FailingTypesShareTheSample(t *testing.T) {
 func TestDiagnose_OutageBesideManyStrayFailures(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	for _, c := range []struct {
-		attempts, strayTypes int
-		want                 string
+	for name, c := range map[string]struct {
+		successes, failures, attempts, strayTypes int
+		want                                      string
 	}{
-		{1, 100, "100 of the last 400 tasks of type mail failed, 100 of them permanently"},
-		{2, 100, "100 of the last 400 tasks of type mail failed, 0 of them permanently"},
-		{2, 10, "100 of the last 400 tasks of type mail failed, 0 of them permanently"},
+		"failed":             {300, 100, 1, 100, "100 of the last 400 tasks of type mail failed, 100 of them permanently"},
+		"retrying":           {300, 100, 2, 100, "100 of the last 400 tasks of type mail failed, 0 of them permanently"},
+		"after a busy start": {3000, 200, 1, 10, "19 of the last 19 tasks of type mail failed"},
 	} {
-		t.Run(fmt.Sprint(c.attempts, " attempts, ", c.strayTypes, " types"), func(t *testing.T) {
-			if c.attempts > 1 {
+		t.Run(name, func(t *testing.T) {
+			if name != "failed" {
 				slow.Long(t)
 			}
 			q := NewFairnessEnv(t)
-			addTasks(t, q, "mail", "mail", 300, "{}")
-			completeTasks(t, q, "mail", 300)
-			for range 100 {
+			addTasks(t, q, "mail", "mail", c.successes, "{}")
+			completeTasks(t, q, "mail", c.successes)
+			for range c.failures {
 				addTasks(t, q, "mail", "mail", 1, fmt.Sprintf(`{"max_attempts": %d}`, c.attempts))
 				addTasks(t, q, "waiting", "other", 19, "{}")
 			}
-			failTasks(t, q, "mail", 100)
+			failTasks(t, q, "mail", c.failures)
 			addTasks(t, q, "waiting", "other", 2000, "{}")
 			for i := range c.strayTypes {
 				addTasks(t, q, fmt.Sprint("stray", i), "stray", 5, `{"max_attempts": 1}`)

@@ -58,7 +58,7 @@ $$;
 select coalesce(string_agg(t.name, ', ') filter (where c.oid is null), ''),
 	coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), ''),
 	coalesce(min(t.name) filter (where t.name in ('task_live', 'task_history') and not c.relispartition), '')
-from unnest($1::text[]) t (name)
+from unnest($1::text[] || text 'task_live') t (name) -- a migration has renamed that table, so none creates it
 left join pg_class c on c.relnamespace = to_regnamespace('pgqueue') and c.relname = t.name
 left join pg_index i on i.indrelid = c.oid and i.indisprimary
 {{- end }}

@@ -8,7 +8,7 @@
 -- it also has the tasks that were created just before and after these failures:
 -- - The newest task of the last day that has a failed attempt.
 -- - One of each type in _failing_types that has not reached the rate so far. Only tasks of that type count. This part is chosen for its
---   failures, so they must fill half of it, or reach the rate among the hour's successes too.
+--   failures, so they must fill half of it, or the hour's failures must reach the rate among its successes too.
 --
 -- The failing types share that part, so it can be too small to decide. Unless it contradicts them, the counts of the whole hour then do.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
@@ -114,14 +114,18 @@ begin
 		) c
 	) d
 	cross join lateral (
+		-- The whole hour. The statistics keep a failure after a retry, so they count only as many as are still archived.
+		select greatest(v_failures[n.ordinal], d.archived_failures) as failed, d.successes + v_successes[n.ordinal] as successes,
+			greatest(v_permanent[n.ordinal], d.archived_failures) as permanent
+	) w
+	cross join lateral (
 		select o.*
 		from (
 			select n.failed, n.attempted + d.deleted as attempted, n.permanent, 1 as preference
 			where n.failed >= 5 and (n.name in (select name from evident) or n.failed >= v_each_side
-				or 10 * n.failed >= least(2000, n.failed + d.successes))
+				or 9 * greatest(n.failed, w.failed) >= least(1800, d.successes))
 			union all
-			select h.failed, h.failed + d.successes + v_successes[n.ordinal], greatest(v_permanent[n.ordinal], d.archived_failures), 2
-			from (select greatest(v_failures[n.ordinal], d.archived_failures) as failed) h
+			select w.failed, w.failed + w.successes, w.permanent, 2
 		) o
 		where 10 * o.failed >= o.attempted
 		order by o.preference
