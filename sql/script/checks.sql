@@ -58,7 +58,8 @@ $$;
 select coalesce(string_agg(t.name, ', ') filter (where c.oid is null), ''),
 	coalesce(min(t.name) filter (where c.relkind = 'r' and t.name !~ '^schema_' and i.indrelid is null), ''),
 	coalesce(min(t.name) filter (where t.name in ('task_live', 'task_history') and not c.relispartition), '')
-from unnest($1::text[] || text 'task_live') t (name) -- a migration has renamed that table, so none creates it
+-- The migration that creates task_history gets task_live by renaming a table.
+from unnest($1::text[] || case when 'task_history' = any ($1::text[]) then array['task_live'] end) t (name)
 left join pg_class c on c.relnamespace = to_regnamespace('pgqueue') and c.relname = t.name
 left join pg_index i on i.indrelid = c.oid and i.indisprimary
 {{- end }}
