@@ -6,6 +6,7 @@ language sql
 stable
 parallel safe
 as $$
+with tables as materialized (select t.id, t.is_partition from pgqueue._queue_tables() t)
 select 'server', 'WARNING'::pgqueue.severity, null::text,
 	'This server is a standby: its data may be stale, and its statistics differ from the primary''s.', 'Run the checks on the primary.'
 where pg_is_in_recovery()
@@ -30,16 +31,17 @@ select 'server', 'CRITICAL', null,
 	format('Tables such as %s have no primary key, as after a restore that stopped before the indexes.', min(t.id::text)),
 	'Stop the clients and finish the restore, for example with pg_restore --section=post-data. '
 	'If that reports duplicate keys, restore into an empty database.'
-from pgqueue._queue_tables() t
+from tables t
 where not exists (select from pg_index i where i.indrelid = t.id and i.indisprimary)
 having count(*) > 0
 union all
 select 'server', 'CRITICAL', null,
-	format('Table %s is not attached to pgqueue.task, as after a restore with errors, so many calls miss its tasks.', p.id),
-	format('`alter table pgqueue.task attach partition %s %s`', p.id, p.bounds)
-from (values (to_regclass('pgqueue.task_live'), 'for values from (minvalue) to (maxvalue)'),
-	(to_regclass('pgqueue.task_history'), 'default')) p (id, bounds)
-where p.id is not null and pg_partition_root(p.id) is null
+	format('Table %s is not attached to pgqueue.task, as after a restore with errors, so many calls miss its tasks.', t.id),
+	format('`alter table pgqueue.task attach partition %s %s`', t.id, p.bounds)
+from tables t
+join (values ('pgqueue.task_live', 'for values from (minvalue) to (maxvalue)'), ('pgqueue.task_history', 'default')) p (name, bounds)
+	on to_regclass(p.name) = t.id
+where not t.is_partition
 union all
 select 'notify_queue', case when u.used < 0.5 then 'WARNING' else 'CRITICAL' end::pgqueue.severity, null,
 	format('The server''s notification queue is %s%% full. When it is full, every commit that notifies fails.',
