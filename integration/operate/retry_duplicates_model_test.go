@@ -89,7 +89,7 @@ func (o *outages) request(t *testing.T) {
 func (o *outages) work(t *testing.T) {
 	t.Helper()
 	for _, c := range o.ClaimMany(t, o.Pool, o.lease, 100) {
-		o.byID[c.ID].status, o.byID[c.ID].leaseNumber = gen.TaskStatusRunning, int(c.LeaseNumber)
+		o.byID[c.ID].status, o.byID[c.ID].leaseNumber = gen.TaskStatusRunning, c.LeaseNumber
 	}
 	for _, k := range o.some(0.8, gen.TaskStatusRunning) {
 		if k.generations > 0 {
