@@ -3,6 +3,16 @@ package mutation
 // fairness lists mutations of fair scheduling.
 var fairness = []Mutation{
 	{
+		Name:  "turn spent on a task that cannot be prefetched",
+		Edits: []Edit{{"_return_turns", "perform pgqueue._save_rotation(p_namespace, v_cursor, p_now);", ""}},
+		Tests: "TestJ1_TurnsBesidePrefetching",
+	},
+	{
+		Name:  "queue's turn spent on a task that cannot be prefetched",
+		Edits: []Edit{{"_claim_any_queue", " and c.stop_at = 0", ""}},
+		Tests: "TestL14_TurnBesidePrefetching",
+	},
+	{
 		Name:  "turn that is forgotten between claims",
 		Edits: []Edit{{"_claim_round_robin", "if v_remaining < p_limit then", "if false then"}},
 		Tests: "TestJ1_WeightedRoundRobin",

@@ -20,10 +20,11 @@ begin
 		v_found := pgqueue._claim_queue(c.namespace, v_queue, c.lease_id, c.task_names, c.suspect_floor,
 			least(c.remaining, (c.queue_limits -> v_queue)::integer), c.now, c.ranges,
 			current_setting('transaction_isolation') in ('repeatable read', 'serializable'), c.queues);
-		if v_found.tasks is not null then
+		c := pgqueue._screen_claim(c, v_queue, v_found);
+		-- A queue keeps its turn if the claim has only found tasks there that it could not prefetch.
+		if cardinality(c.tasks) > 0 or v_found.tasks is not null and c.stop_at = 0 then
 			v_served := v_queue;
 		end if;
-		c := pgqueue._screen_claim(c, v_queue, v_found);
 		v_tasks := v_tasks || c.tasks;
 	end loop;
 	if v_served <> v_rotation.lane then

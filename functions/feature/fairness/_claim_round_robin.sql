@@ -45,9 +45,9 @@ begin
 		p_ranges := pgqueue._add_arrivals(p_namespace, array[p_queue], p_task_names, p_ranges, p_now, p_now, null);
 	end if;
 	v_heads := pgqueue._lane_heads(p_ranges, p_queue, p_priority, p_now);
-	if v_weighted and v_cursor.served < {{ template "turn complete" }} then
-		-- The previous claim stopped before the cursor's lane had received its full share of tasks. Restrict the first round to that lane,
-		-- so that it receives the rest.
+	if v_cursor.served < {{ template "turn complete" }} then
+		-- The previous claim stopped before the cursor's lane had received its full share of tasks, or gave some back (_return_turns).
+		-- Restrict the first round to that lane, so that it receives the rest.
 		v_current := case when v_heads is null then array[row(v_cursor.lane, '-infinity', pgqueue._min_id_at('epoch'),
 			null)::pgqueue._lane_start]
 			else array(select h from unnest(v_heads) h where h.lane = v_cursor.lane) end;
