@@ -569,12 +569,12 @@ func declarationStateTargets(r *DeclarationState) []any {
 type DuplicateExplanation struct {
 	// The task. It is a duplicate if holder_id or newer_id is set.
 	TaskID uuid.UUID
-	// Identifies its active key. For a child that has none to compare, it is the task's ID.
+	// Identifies its active key. For a child that has none, it is the task's ID.
 	KeyHash uuid.UUID
 	// The pending task that holds that key. For a LATEST task, it must have a newer payload.
 	HolderID *uuid.UUID
-	// The newest finished task with that key, if it is newer than this one. For the child of a duplicate, the task that takes the
-	// parent's place.
+	// The newest finished task with that key, if it is newer than this one. For the keyless child of a duplicate, the task that
+	// takes the parent's place.
 	NewerID *uuid.UUID
 	// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts
 	// only if it is awaited too.
@@ -3549,6 +3549,27 @@ func DrainStep(ctx context.Context, db DB, p DrainStepParams) (bool, error) {
 	return one(ctx, db, "r", "pgqueue.drain_step", &a, value[bool])
 }
 
+// DuplicateHolderParams are the arguments of pgqueue.duplicate_holder, which [DuplicateHolder] describes. Nil fields are
+// omitted, so the function's defaults apply.
+type DuplicateHolderParams struct {
+	TaskID uuid.UUID
+
+	Namespace *string
+}
+
+// DuplicateHolder calls pgqueue.duplicate_holder.
+//
+// Returns the holder_id that explain_duplicates has for a task, or no row. It does not search finished tasks, so it is cheap
+// enough to call before each retry.
+//
+// namespace: default 'default'.
+func DuplicateHolder(ctx context.Context, db DB, p DuplicateHolderParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_id", "uuid", p.TaskID)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.duplicate_holder", &a, value[uuid.UUID])
+}
+
 // EditTaskParams are the arguments of pgqueue.edit_task, which [EditTask] describes. Nil fields are omitted, so the function's
 // defaults apply.
 type EditTaskParams struct {
@@ -4031,9 +4052,9 @@ type ExplainDuplicatesParams struct {
 
 // ExplainDuplicates calls pgqueue.explain_duplicates.
 //
-// Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, and tells which a
-// retry would make duplicates: those that are not the newest request of their key, and their children. Guarantee Q56 has the
-// details. See list_retryable for leaving them out.
+// Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, and tells
+// which a retry would make duplicates: those that are not the newest request of their key, and their keyless children.
+// Guarantee Q56 has the details. See list_retryable for leaving them out.
 //
 // It reads the history of each key, and all tasks that are running or await archiving, so pass many tasks in one call.
 //
@@ -5425,8 +5446,8 @@ type ListRetryableParams struct {
 // leaves out, for example, tasks that have expired, whose failure task has started, or that might wait behind a parent that
 // needs them, so that one of them does not fail a statement that retries many.
 //
-// skip_duplicates: if true, also leave out the tasks that are not the newest request of their active key, and their children,
-// with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates.
+// skip_duplicates: if true, also leave out the tasks that are not the newest request of their active key, and their keyless
+// children, with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListRetryable(ctx context.Context, db DB, p ListRetryableParams) ([]uuid.UUID, error) {

@@ -268,12 +268,12 @@ create table pgqueue.declaration_state ( -- type
 create table pgqueue.duplicate_explanation ( -- type
 	-- The task. It is a duplicate if holder_id or newer_id is set.
 	task_id uuid not null,
-	-- Identifies its active key. For a child that has none to compare, it is the task's ID.
+	-- Identifies its active key. For a child that has none, it is the task's ID.
 	key_hash uuid not null,
 	-- The pending task that holds that key. For a LATEST task, it must have a newer payload.
 	holder_id uuid,
-	-- The newest finished task with that key, if it is newer than this one. For the child of a duplicate, the task that takes the parent's
-	-- place.
+	-- The newest finished task with that key, if it is newer than this one. For the keyless child of a duplicate, the task that takes the
+	-- parent's place.
 	newer_id uuid,
 	-- Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts only if it
 	-- is awaited too.
@@ -1755,6 +1755,10 @@ create function pgqueue.distribute(shard_count integer default null) returns tex
 -- pause briefly and claim again.
 create function pgqueue.drain_step(lease_id uuid, prune boolean default null, namespace text default null) returns boolean;
 
+-- Returns the holder_id that explain_duplicates has for a task, or no row. It does not search finished tasks, so it is cheap enough to call
+-- before each retry.
+create function pgqueue.duplicate_holder(task_id uuid, namespace text default null) returns setof uuid;
+
 -- Changes the payload of a task in place. Returns false if it has that payload already. The task keeps everything else: its ID, keys,
 -- steps, signals, place in its sequence and links to other tasks. Its status and due time stay too, so follow the call with retry or
 -- run_now. The old payload is not kept. See explain_edits for a preview.
@@ -1900,9 +1904,9 @@ create function pgqueue.explain_copies(
 	merge_patch jsonb default null
 ) returns setof pgqueue.copy_explanation;
 
--- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, and tells which a retry would make
--- duplicates: those that are not the newest request of their key, and their children. Guarantee Q56 has the details. See list_retryable for
--- leaving them out.
+-- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, and tells which a
+-- retry would make duplicates: those that are not the newest request of their key, and their keyless children. Guarantee Q56 has the
+-- details. See list_retryable for leaving them out.
 create function pgqueue.explain_duplicates(task_ids uuid[], namespace text default null) returns setof pgqueue.duplicate_explanation;
 
 -- Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order, and unknown

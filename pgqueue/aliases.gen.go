@@ -371,12 +371,12 @@ type LatestTask = gen.LatestTask
 //	struct {
 //		// The task. It is a duplicate if HolderID or NewerID is set.
 //		TaskID uuid.UUID
-//		// Identifies its active key. For a child that has none to compare, it is the task's ID.
+//		// Identifies its active key. For a child that has none, it is the task's ID.
 //		KeyHash uuid.UUID
 //		// The pending task that holds that key. For a LATEST task, it must have a newer payload.
 //		HolderID *uuid.UUID
-//		// The newest finished task with that key, if it is newer than this one. For the child of a
-//		// duplicate, the task that takes the parent's place.
+//		// The newest finished task with that key, if it is newer than this one. For the keyless child
+//		// of a duplicate, the task that takes the parent's place.
 //		NewerID *uuid.UUID
 //		// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A
 //		// parent that is a duplicate counts only if it is awaited too.

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/shrink"
 )
 
@@ -58,8 +59,8 @@ func (c *Client) RetryInOrder(ctx context.Context, id TaskID, options RetryOptio
 	})
 }
 
-// ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key or such a parent, in order of ID,
-// and tells which a retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
+// ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, in
+// order of ID, and tells which a retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
 func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]DuplicateExplanation, error) {
 	explained := map[TaskID]DuplicateExplanation{}
 	for len(ids) > 0 {
@@ -90,6 +91,26 @@ func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]Duplica
 		}
 	}
 	return all, nil
+}
+
+// DuplicateHolder returns the HolderID that [Client.ExplainDuplicates] has for a task, or nil. It is cheap enough to call before each
+// retry; see pgqueue.duplicate_holder.
+func (c *Client) DuplicateHolder(ctx context.Context, id TaskID) (*TaskID, error) {
+	found, err := call(ctx, c, func(db gen.DB) ([]TaskID, error) {
+		return gen.DuplicateHolder(ctx, db, gen.DuplicateHolderParams{TaskID: id, Namespace: &c.namespace})
+	})
+	if server := conn.ServerError(err); server != nil && server.Code == codeNoFunction {
+		// Before schema 45, explain_duplicates did not search finished tasks either.
+		explained, err := c.ExplainDuplicates(ctx, []TaskID{id})
+		if len(explained) == 0 {
+			return nil, err
+		}
+		return explained[0].HolderID, nil
+	}
+	if len(found) == 0 {
+		return nil, err
+	}
+	return &found[0], nil
 }
 
 // Discard marks a READY, FAILED or LOST task DISCARDED. If the task is in a sequence, the sequence continues without it. Discard also

@@ -204,7 +204,7 @@ var remedyCommands = []struct {
 	{regexp.MustCompile("`select pgqueue.retry" + findOfType), "retry --status $1 --name $2 --skip-duplicates"},
 	{
 		regexp.MustCompile("`select [^`]* pgqueue.explain_duplicates" + findOfType),
-		`retry --status $1 --name $2 --skip-duplicates --yes --json | jq -r 'select(.reason // "" | endswith("active key")).id' | xargs -r pgqueue discard`,
+		`retry --status $1 --name $2 --skip-duplicates --dry-run --json | jq -r 'select(.reason // "" | endswith("active key")).id' | xargs -r pgqueue discard`,
 	},
 	{regexp.MustCompile("`select pgqueue.discard" + findOfType), "discard --status $1 --name $2"},
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},

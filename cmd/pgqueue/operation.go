@@ -201,7 +201,7 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 		if d := plan.Warnings.Duplicates; d.Skipped && d.Count > 0 {
 			s.app.note("note: the list includes " + plural(int64(d.Count), "duplicate") + " that would be skipped")
 		}
-		return bulk.Summaries(ctx, c, ids, s.app.printTaskLines)
+		return bulk.Summaries(ctx, c, ids, func(tasks []pgqueue.TaskSummary) error { return s.app.printPlannedTasks(plan, tasks) })
 	}
 	if err := s.previewAndConfirm(ctx, plan, len(ids), ask); err != nil || s.dryRun {
 		return err
@@ -210,6 +210,21 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 		return s.applyByID(ctx, plan)
 	}
 	return s.applyFiltered(ctx, plan, len(ids), cmp.Or(s.filter.describe(cmd), "--all"))
+}
+
+// printPlannedTasks is printTaskLines with a reason for each task that the plan skips as a duplicate.
+func (a *app) printPlannedTasks(plan *bulk.Plan, tasks []pgqueue.TaskSummary) error {
+	type plannedLine struct {
+		taskLine
+
+		Reason string `json:"reason,omitempty"`
+	}
+	for _, t := range tasks {
+		if err := a.printJSON(plannedLine{taskLine(t), plan.SkipReason(t.ID)}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *selection) find(ctx context.Context, c *pgqueue.Client, action bulk.Action) ([]pgqueue.TaskID, error) {

@@ -19,8 +19,9 @@ filter selects FAILED and LOST tasks. For tasks in backoff, use pgqueue run-now.
 
 If a pending task holds a task's active key, both run, as do all selected tasks
 with one key. --skip-duplicates retries a task only if it is its key's newest
-request, whatever the payloads. The others and their children stay as they are.
-Discard them, or a later retry can run them once the newer task is pruned.
+request, so omit it if one key stands for different work each time. The others
+and their keyless children stay as they are. Discard them, or a later retry can
+run them once the newer task is pruned. --dry-run --json gives each a "reason".
 
 A task runs with its stored payload, even if a newer task has superseded it. A
 task that was waiting for others keeps its dependencies and its start time.

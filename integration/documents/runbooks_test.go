@@ -150,6 +150,27 @@ func TestQ56_Remedies(t *testing.T) {
 	}
 }
 
+// The remedy that discards duplicates asks for no confirmation, so it must do nothing else.
+func TestQ56_DiscardRemedyRetriesNothing(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	r := reader{page: "docs/operate/runbook.md", db: pgtest.New(t), toldToSetURL: true}
+	defer r.closeTerminals()
+	conn := r.db.Conn(t)
+	const mail = "'send_mail', active_key => n::text"
+	execute(t, conn, enqueueKeys(mail, "10")+failAll("down")+enqueueKeys(mail, "4"))
+	const warns = "select bool_and(remedy like '%nless one key stands for different work%') from pgqueue.diagnose() where remedy ~ 'list_retryable'"
+	if !value[bool](t, conn, warns) {
+		t.Error("the remedy does not say when it would lose work")
+	}
+	r.do(t, block{line: 1, language: "sh", text: "{ pgqueue doctor || true; } | grep -o '[^`]*xargs[^`]*' | bash -e\n"})
+	for status, want := range map[string]int{"READY": 4, "DISCARDED": 4, "FAILED": 6} {
+		if got := value[int](t, conn, countTasks+" where status = '"+status+"'"); got != want {
+			t.Errorf("%d tasks are %s, want %d", got, status, want)
+		}
+	}
+}
+
 // A copy has no saved steps, so that statement must leave a task alone that an edit can correct. Nor may one that it cannot copy stop it.
 func TestRunbookCopiesOnlyWhatItMust(t *testing.T) {
 	slow.Long(t)

@@ -68,9 +68,9 @@ var repairs = []Mutation{
 		Tests: "TestQ56_SkipsDuplicates",
 	},
 	{
-		Name:  "child skipped as a duplicate of itself",
-		Edits: []Edit{{"_explain_duplicates", "<> e.awaited_id::text", "<> ''"}},
-		Tests: "TestQ56_SkipsDuplicates",
+		Name:  "keyed child skipped with its parent",
+		Edits: []Edit{{"_explain_duplicates", " and c.lock_key is null", ""}},
+		Tests: "TestQ56_KeyedChildrenThatSpawnEachOther",
 	},
 	{
 		Name:  "awaited duplicate skipped silently",

@@ -1,15 +1,21 @@
 package operate_test
 
 import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -49,6 +55,28 @@ func failParent(t *testing.T, e *Env, members, item string) (parent, child uuid.
 	return claimed.ID, child
 }
 
+// failTwice lets two tasks with these members fail, one after the other.
+func failTwice(t *testing.T, e *Env, members string) (ids []uuid.UUID) {
+	t.Helper()
+	for range 2 {
+		id := sendItems(t, e, members)[0]
+		e.Settle(t, id, gen.TaskStatusFailed)
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// replaceParent lets a parent with the key 1 and its child fail. A newer task with that key then spawns the items, and succeeds.
+func replaceParent(t *testing.T, e *Env, items string) (selected, spawned []uuid.UUID) {
+	t.Helper()
+	parent, child := failParent(t, e, `"active_key": "1"`, `{"task_name": "part"}`)
+	e.Settle(t, child, gen.TaskStatusFailed)
+	newer := e.Claim(t, e.Pool, e.Lease(t, time.Hour), enqueueKeys(t, e, 1)[0])
+	spawned = e.SpawnItems(t, newer, items)
+	Exec(t, e.Pool, "select pgqueue.complete($1, $2, namespace => $3)", newer.ID, newer.LeaseNumber, e.NS)
+	return []uuid.UUID{parent, child}, spawned
+}
+
 func wantReady(t *testing.T, e *Env, want ...uuid.UUID) {
 	t.Helper()
 	got := Value[[]uuid.UUID](t, e.Pool, "select array_agg(id) from pgqueue.task_view where namespace = $1 and status = 'READY'", e.NS)
@@ -71,6 +99,8 @@ func retryInSQL(t *testing.T, e *Env, ids []uuid.UUID, skip bool) string {
 
 func skipDuplicates() bulk.Action { return bulk.Retry(pgqueue.RetryOptions{}, true) }
 
+const windowedChild = `{"task_name": "part", "window_key": "w", "window_length": "1 day"}`
+
 // The cases that TestQ56_Model does not generate. Each returns the selection, and the tasks that are READY after its retry.
 func TestQ56_SkipsDuplicates(t *testing.T) {
 	slow.Test(t)
@@ -87,12 +117,63 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 			}
 			return selected, []uuid.UUID{selected[0], selected[1], selected[3]}
 		},
+		"own keys beside a keyless schedule": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			Exec(t, e.Pool, `select pgqueue.declare_schedule('sums', '{"task_name": "send"}', '0 * * * *', catch_up => '1 day', namespace => $1)`, e.NS)
+			selected = failTwice(t, e, `"active_key": "1", "run_after": "2020-01-01T00:00:00Z"`)
+			return selected, selected[1:]
+		},
+		"derived keys beside a keyless schedule": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			Exec(t, e.Pool, `select pgqueue.declare_task('send', active_key_selector => '$.id', namespace => $1),
+				pgqueue.declare_schedule('sums', '{"task_name": "send", "payload": {"id": 1}}', every => '1 hour', catch_up => '1 day',
+					namespace => $1)`, e.NS)
+			const past = `"scheduled_at": "2020-01-01T00:00:00.123457Z", `
+			runs, others := failTwice(t, e, past+`"payload": {"id": 1}`), failTwice(t, e, past+`"payload": {"id": 2}`)
+			return slices.Concat(runs, others), append(runs, others[1])
+		},
+		"runs of a cron schedule, and runs by hand": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			Exec(t, e.Pool, `select pgqueue.declare_schedule('sums', '{"task_name": "send", "active_key": "sums"}', '0 3 * * *',
+				catch_up => '1 day', namespace => $1)`, e.NS)
+			byHand := failTwice(t, e, `"active_key": "sums", "scheduled_at": "2020-01-01T09:41:07.123457Z"`)
+			runs := failTwice(t, e, `"active_key": "sums", "scheduled_at": "2020-01-01T03:00:00Z"`)
+			return slices.Concat(byHand, runs), runs
+		},
 		"a child that the newest parent has reused": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
 			const child = `{"task_name": "part", "active_key": "1", "queue": "parts"}`
 			older, first := failParent(t, e, `"active_key": "1"`, child)
 			newer, _ := failParent(t, e, `"active_key": "1"`, child)
 			e.Discard(t, e.Pool, first)
 			return []uuid.UUID{older, newer, first}, []uuid.UUID{newer, first}
+		},
+		"a child whose window is open": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			parent, child := failParent(t, e, `"active_key": "1"`, windowedChild)
+			e.Settle(t, child, gen.TaskStatusFailed)
+			return []uuid.UUID{parent, child}, append(enqueueKeys(t, e, 1), child)
+		},
+		"a child whose window has ended": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			parent, child := failParent(t, e, `"active_key": "1"`, windowedChild)
+			e.Settle(t, child, gen.TaskStatusFailed)
+			Exec(t, e.Pool, "update pgqueue.unique_window set accepted_at = '2000-01-01', expires_at = '2000-01-02' where namespace = $1", e.NS)
+			return []uuid.UUID{parent, child}, enqueueKeys(t, e, 1)
+		},
+		"a child that the newest parent reused in its window": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			older, child := failParent(t, e, `"active_key": "1"`, windowedChild)
+			e.Settle(t, child, gen.TaskStatusFailed)
+			newer, _ := failParent(t, e, `"active_key": "1"`, windowedChild)
+			Exec(t, e.Pool, "select pgqueue.forget_window('part', 'w', namespace => $1)", e.NS)
+			return []uuid.UUID{older, newer, child}, []uuid.UUID{newer, child}
+		},
+		"a replacement that succeeded with children": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			selected, want = replaceParent(t, e, `{"task_name": "part"}`)
+			e.ArchiveAll(t)
+			return selected, want
+		},
+		"a replacement that succeeded without children": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			selected, _ = replaceParent(t, e, "")
+			return selected, selected[1:]
+		},
+		"a holder after a success without children": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
+			selected, _ = replaceParent(t, e, "")
+			return selected, append(enqueueKeys(t, e, 1), selected[1])
 		},
 		"a child that continues its parent's key": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
 			parent, child := failParent(t, e, `"active_key": "1"`, `{"task_name": "send", "active_key": "1", "on_duplicate": "LATEST"}`)
@@ -136,6 +217,84 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 	Scenarios(t, cases)
 }
 
+// Pages of a crawler spawn each other. Released clients follow newer_id to its end, so it must never lead in a circle.
+func TestQ56_KeyedChildrenThatSpawnEachOther(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t)
+	tasks := sendItems(t, e, `"active_key": "A"`, `"active_key": "B"`)
+	links, running := []string{"C", "D", "B", "A"}, map[uuid.UUID]gen.ClaimedTask{}
+	for i := 0; i < len(tasks); i++ {
+		maps.Copy(running, e.ClaimAllDue(t))
+		if i < len(links) {
+			item := fmt.Sprintf(`{"task_name": "send", "active_key": %q, "max_attempts": 1}`, links[i])
+			tasks = append(tasks, e.SpawnItems(t, running[tasks[i]], item)...)
+		}
+		e.Fail(t, e.Pool, running[tasks[i]], gen.TaskStatusFailed)
+	}
+	newer := Value[map[uuid.UUID]uuid.UUID](t, e.Pool, `select jsonb_object_agg(task_id, newer_id)
+		from pgqueue.explain_duplicates($1::uuid[], $2::text) where newer_id is not null`, uuid.UUIDs(tasks).Strings(), e.NS)
+	if want := (map[uuid.UUID]uuid.UUID{tasks[0]: tasks[5], tasks[1]: tasks[4]}); Show(newer) != Show(want) {
+		t.Fatalf("the newer tasks are %s, want %s", Show(newer), Show(want))
+	}
+	applyBulk(t, e, skipDuplicates(), tasks, func() {})
+	wantReady(t, e, tasks[2:]...)
+}
+
+// explanations counts the calls of explain_duplicates, each of which reads all tasks that are running or await archiving.
+type explanations struct{ atomic.Int64 }
+
+func (n *explanations) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(data.SQL, "explain_duplicates") {
+		n.Add(1)
+	}
+	return ctx
+}
+
+func (*explanations) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func TestQ56_ExplainsOnce(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e, calls := NewEnv(t), new(explanations)
+	e.Pool = e.DB.Pool(t, AtLevel(ReadCommitted), func(c *pgxpool.Config) { c.ConnConfig.Tracer = calls })
+	failed := failKeys(t, e, 5)
+	enqueueKeys(t, e, 1)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	site.Get(t, "/operate?do=retry&id="+strings.Join(uuid.UUIDs(failed).Strings(), "&id="), http.StatusOK, "Retry 4 tasks?")
+	if n := calls.Swap(0); n != 1 {
+		t.Errorf("the preview makes %d calls, want 1", n)
+	}
+	if totals := applyBulk(t, e, skipDuplicates(), failed, func() {}); totals.Changed != 4 || calls.Load() != 1 {
+		t.Errorf("the retry of %d tasks makes %d calls, want 4 and 1", totals.Changed, calls.Load())
+	}
+}
+
+// The recipes discard by these reasons.
+func TestQ56_DryRunListsReasons(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	failed, holders := failKeys(t, e, 2), enqueueKeys(t, e, 1)
+	list := s.Start(t, "", "retry", "--name", "send", "--skip-duplicates", "--dry-run", "--json")
+	if code := list.Wait(t); code != 0 {
+		t.Fatalf("it exits with %d: %s", code, &list.Stderr)
+	}
+	reasons := map[uuid.UUID]string{}
+	for line := range strings.Lines(list.Stdout.String()) {
+		var task struct {
+			ID     uuid.UUID `json:"id"`
+			Reason string    `json:"reason"`
+		}
+		NoError(t, json.Unmarshal([]byte(line), &task))
+		reasons[task.ID] = task.Reason
+	}
+	if want := (map[uuid.UUID]string{failed[0]: "a pending task holds its active key", failed[1]: ""}); Show(reasons) != Show(want) {
+		t.Errorf("the reasons are %s, want %s", Show(reasons), Show(want))
+	}
+	wantReady(t, e, holders...)
+}
+
 // Only a DISCARDED task is invisible to the other pages of ExplainDuplicates.
 func TestQ56_Pages(t *testing.T) {
 	slow.Test(t)
@@ -170,6 +329,21 @@ func TestQ56_KeyEnqueuedDuringRetry(t *testing.T) {
 	totals := applyBulk(t, e, skipDuplicates(), failed, sync.OnceFunc(func() { holders = enqueueKeys(t, e, 2) }))
 	if wantReady(t, e, holders...); totals.Changed != 1 || totals.Skipped != 1 {
 		t.Errorf("the totals are %+v, want one retried and one skipped", totals)
+	}
+}
+
+// The CLI may be upgraded before the schema.
+func TestQ56_SchemaWithoutDuplicateHolder(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t, pgtest.Private())
+	Exec(t, e.Pool, "drop function pgqueue.duplicate_holder")
+	failed, holders := failKeys(t, e, 2), enqueueKeys(t, e, 1)
+	for id, want := range map[uuid.UUID]*uuid.UUID{failed[0]: &holders[0], failed[1]: nil} {
+		got, err := e.Client(t).DuplicateHolder(t.Context(), id)
+		if NoError(t, err); Show(got) != Show(want) {
+			t.Errorf("the holder is %s, want %s", Show(got), Show(want))
+		}
 	}
 }
 

@@ -70,7 +70,7 @@ func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids
 	}
 	switch {
 	case what.Name == "retry" && plan.Warnings.Duplicates.Count > 0:
-		p.Skipping, err = s.forecastSkipping(ctx, what, ids)
+		p.Skipping, err = s.forecastSkipping(ctx, what, plan, ids)
 	case what.Name == "change":
 		p.Queues, err = s.servedQueues(ctx)
 	case len(ids) != 1:
@@ -89,12 +89,12 @@ func (s *Handler) preview(ctx context.Context, what action, plan *bulk.Plan, ids
 	return p, err
 }
 
-func (s *Handler) forecastSkipping(ctx context.Context, what action, ids []pgqueue.TaskID) (*forecast, error) {
+func (s *Handler) forecastSkipping(ctx context.Context, what action, unskipped *bulk.Plan, ids []pgqueue.TaskID) (*forecast, error) {
 	skipping, err := what.unconfirmed(true)
 	if err != nil {
 		return nil, err
 	}
-	plan, err := bulk.Prepare(ctx, s.client, skipping, ids)
+	plan, err := bulk.Prepare(ctx, s.client, skipping.Reusing(unskipped), ids)
 	if err != nil {
 		return nil, err
 	}

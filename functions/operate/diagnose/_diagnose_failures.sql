@@ -73,7 +73,8 @@ begin
 				'the waiting, superseded and expired tasks and their last errors. '
 				'Fix the cause; the waiting ones are retried automatically.'
 				else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
-			else format('the permanently failed tasks. Fix the cause, then retry them: %s. Discard any duplicates that this skips: %s.',
+			else format('the permanently failed tasks. Fix the cause, then retry them: %s. '
+				'Unless one key stands for different work each time, discard the duplicates that this skips: %s.',
 				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace),
 				pgqueue._bulk_command('discard duplicates', '{FAILED,LOST}', n.name, p_namespace))
 		end

@@ -1,9 +1,10 @@
 {{- $unsuccessful := `('FAILED', 'LOST', 'DISCARDED')` -}}
--- Decides which tasks are duplicates (Q56): those that are not the newest request of their active key, and their children. It returns a row
--- for each of the tasks that is FAILED, LOST or DISCARDED and has an active key or such a parent, in order of ID. A bulk retry that skips
--- duplicates leaves out those with a holder_id or a newer_id.
+-- Decides which tasks are duplicates (Q56): those that are not the newest request of their active key, and their keyless children. It
+-- returns a row for each of the tasks that is FAILED, LOST or DISCARDED and has an active key, or such a parent and no key, in order of ID.
+-- A bulk retry that skips duplicates leaves out those with a holder_id or a newer_id.
 --
 -- Go clients repeat the call until at most one row of each key_hash lacks a newer_id. So a child without a key has its ID as its key_hash.
+-- They then follow newer_id to its end. That exists, because newer_id always names a keyed task, and that of a keyed task a newer one.
 --
 -- Sets of tasks are jsonb objects by ID, because the planner might join two arrays of 10,000 elements with a nested loop.
 create or replace function pgqueue._explain_duplicates(p_namespace text, p_task_ids uuid[], p_now timestamptz)
@@ -16,26 +17,37 @@ declare
 	v_next uuid[] := p_task_ids;
 	v_found pgqueue.wait_edge[];
 	v_edges pgqueue.wait_edge[]; -- to the tasks and their ancestors, from their parents and groups
-	v_children jsonb := '{}'::jsonb; -- the unsuccessful tasks that an unsuccessful parent has spawned
+	v_children jsonb := '{}'::jsonb; -- the unsuccessful, keyless tasks that an unsuccessful parent has spawned
+	v_parents jsonb;
 	v_keyed pgqueue.duplicate_explanation[];
 	v_replacements jsonb; -- for each duplicate, the task that does its work, or its parent's
+	v_not_respawned jsonb; -- the duplicates whose key's newest task has succeeded without spawning children
 	v_awaited jsonb;
 	v_more jsonb;
 begin
-	-- A parent decides about its children even if it is not selected. It has only reused a child that is older than itself.
+	-- A parent decides about its children even if it is not selected. It has only reused a child that is older than itself. A child's own
+	-- active key decides instead, and so does an open window, in which the parent's replacement would only reuse the child.
 	loop
 		v_found := pgqueue._memberships(p_namespace, v_next, true, false, null, null);
 		exit when v_found is null;
 		v_edges := v_edges || v_found;
-		select jsonb_object_agg(e.awaited_id, true) filter (where p.created_at <= c.created_at), array_agg(e.task_id)
+		select jsonb_object_agg(e.awaited_id, true) filter (where p.created_at <= c.created_at and c.lock_key is null and w.key is null),
+			array_agg(e.task_id)
 		into v_more, v_next
 		from unnest(v_found) e
 		cross join lateral (
 			select o.status, o.created_at from pgqueue.task o where o.namespace = p_namespace and o.id = e.task_id limit 1
 		) p
 		cross join lateral (
-			select o.status, o.created_at from pgqueue.task o where o.namespace = p_namespace and o.id = e.awaited_id limit 1
+			select o.status, o.created_at, o.lock_key from pgqueue.task o where o.namespace = p_namespace and o.id = e.awaited_id limit 1
 		) c
+		left join lateral (
+			select o.key from pgqueue.unique_window o
+			where o.namespace = p_namespace and o.task_id between e.awaited_id and e.awaited_id
+				and o.task_id <> '00000000-0000-0000-0000-000000000000' and (o.expires_at > p_now) is true
+			order by o.task_id
+			limit 1
+		) w on true
 		where e.kind = 'child' and p.status in {{ $unsuccessful }} and c.status in {{ $unsuccessful }};
 		v_children := v_children || coalesce(v_more, '{}');
 		v_next := array(select unnest(v_next) except select unnest(p_task_ids || v_ancestors));
@@ -43,10 +55,21 @@ begin
 	end loop;
 
 	select array_agg(d), jsonb_strip_nulls(jsonb_object_agg(d.task_id, coalesce(d.holder_id, d.newer_id))) into v_keyed, v_replacements
-	from pgqueue._newer_requests(p_namespace, p_task_ids, v_ancestors, p_now) d;
+	from pgqueue._newer_requests(p_namespace, p_task_ids, v_ancestors, p_now, false) d;
 	v_replacements := coalesce(v_replacements, '{}');
 
-	-- A child is a duplicate if all its parents are, because their replacements spawn it again. It may be such a replacement itself.
+	select jsonb_object_agg(e.task_id, true) into v_parents from unnest(v_edges) e where v_children ? e.awaited_id::text;
+	select coalesce(jsonb_object_agg(k.task_id, true), '{}') into v_not_respawned
+	from unnest(v_keyed) k
+	cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = k.newer_id limit 1) n
+	left join lateral (
+		select o.task_id from pgqueue.step o
+		where o.namespace = p_namespace and o.task_id = k.newer_id and o.kind = 'CHILDREN' and o.until is null and o.result <> '[]'
+		limit 1
+	) s on true
+	where v_parents ? k.task_id::text and n.status = 'SUCCESSFUL' and s.task_id is null;
+
+	-- A child is a duplicate if all its parents are, because their replacements spawn it again.
 	loop
 		select jsonb_object_agg(c.id, c.replacement) into v_more
 		from (
@@ -54,7 +77,7 @@ begin
 			from unnest(v_edges) e
 			where e.kind = 'child' and v_children ? e.awaited_id::text and not v_replacements ? e.awaited_id::text
 			group by e.awaited_id
-			having bool_and((v_replacements ->> e.task_id::text <> e.awaited_id::text) is true)
+			having bool_and(v_replacements ? e.task_id::text and not v_not_respawned ? e.task_id::text)
 		) c;
 		exit when v_more is null;
 		v_replacements := v_replacements || v_more;
@@ -85,14 +108,13 @@ begin
 	end loop;
 
 	return query
-	select distinct on (d.task_id) d.task_id, coalesce(d.key_hash, d.task_id), d.holder_id,
-		coalesce(d.newer_id, case when d.holder_id is null then (v_replacements ->> d.task_id::text)::uuid end), v_awaited ? d.task_id::text
+	select distinct on (d.task_id) d.task_id, d.key_hash, d.holder_id, d.newer_id, v_awaited ? d.task_id::text
 	from (
 		select k.task_id, k.key_hash, k.holder_id, k.newer_id from unnest(v_keyed) k
 		union all
-		select c.id::uuid, null, null, null from jsonb_object_keys(v_children) c (id)
+		select c.id::uuid, c.id::uuid, null, (v_replacements ->> c.id)::uuid from jsonb_object_keys(v_children) c (id)
 	) d
 	where d.task_id not in (select unnest(v_ancestors))
-	order by d.task_id, d.key_hash nulls last;
+	order by d.task_id, d.newer_id nulls first;
 end
 $$;

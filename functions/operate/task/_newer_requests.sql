@@ -1,11 +1,36 @@
+{{- /* Joins the pending task that makes the task t a duplicate. It absorbs a plain request whatever its age, but cannot stand for a newer
+LATEST payload. */ -}}
+{{- define "holder that counts" -}}
+left join lateral (
+		select b.id
+		from (
+			select u.task_id || u.beside as ids from pgqueue.unique_lock u
+			where u.namespace = p_namespace and u.key between t.hash and t.hash
+			order by u.key desc limit 1
+		) u
+		cross join lateral unnest(u.ids) with ordinality b (id, ordinal)
+		cross join lateral (
+			select o.status, o.expires_at, {{ template "payload time" "o" }} as payload_time
+			from pgqueue.task_live o
+			where o.namespace = p_namespace and o.id = b.id
+			limit 1
+		) p
+		where p.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(p.expires_at, p_now)
+			and ((p.payload_time, b.id) > (t.payload_time, t.id) or not t.latest and (
+				select y.on_duplicate from pgqueue.task_type y where y.namespace = p_namespace and y.name = t.name limit 1
+			) is distinct from 'LATEST')
+		order by b.ordinal
+		limit 1
+	) holder on true
+{{- end -}}
 {{- /* Whether the finished task o stands for its key's work: it has done that work, or is there to be retried. */ -}}
 {{- $counts := `(o.status = 'SUCCESSFUL' or o.status in ('FAILED', 'LOST') and not pgqueue._past_expiry(o.expires_at, p_now))` -}}
--- For _explain_duplicates: compares those of the tasks that are FAILED, LOST or DISCARDED with the other tasks of their active keys. The
--- field "awaited" is null.
+-- Compares those of the tasks that are FAILED, LOST or DISCARDED with the other tasks of their active keys. The field "awaited" is null.
 --
 -- The tasks p_selected are about to be retried, so each counts as a request of its key even if it is DISCARDED or has expired. The tasks
--- p_others are only compared.
-create or replace function pgqueue._newer_requests(p_namespace text, p_selected uuid[], p_others uuid[], p_now timestamptz)
+-- p_others are only compared. p_holders_only leaves newer_id null, and so avoids the search for finished tasks.
+create or replace function pgqueue._newer_requests(
+	p_namespace text, p_selected uuid[], p_others uuid[], p_now timestamptz, p_holders_only boolean)
 returns setof pgqueue.duplicate_explanation
 language plpgsql
 stable
@@ -16,7 +41,13 @@ declare
 	v_hashes uuid[];
 begin
 	with catching_up as materialized (
-		select s.task ->> 'task_name' as name, s.task ->> 'active_key' as key from pgqueue.schedule s
+		select s.task ->> 'task_name' as name, s.task ->> 'active_key' as key, coalesce(s.task -> 'payload', 'null') as payload, s.every,
+			s.next_at, s.task ->> 'on_duplicate' = 'BY_PAYLOAD' or (
+				select num_nonnulls(y.active_selector, y.active_key_template) > 0 from pgqueue.task_type y
+				where y.namespace = p_namespace and y.name = s.task ->> 'task_name'
+				limit 1
+			) as derives_key
+		from pgqueue.schedule s
 		where s.namespace = p_namespace and s.catch_up > interval '0'
 	)
 	select array_agg(t.id) as ids, array_agg(t.name) as names, array_agg(t.active_key) as keys, array_agg(t.lock_key) as hashes,
@@ -25,21 +56,32 @@ begin
 	from unnest(p_selected || p_others) with ordinality i (id, ordinal)
 	cross join lateral (
 		select o.id, o.name, o.status, o.active_key, o.lock_key, {{ template "payload time" "o" }} as payload_time,
-			(o.scheduled_at <= o.created_at) is true as may_be_tick, o.requested_at is not null as latest
+			o.payload, o.scheduled_at, (o.scheduled_at <= o.created_at) is true as may_be_tick, o.requested_at is not null as latest
 		from pgqueue.task o
 		where o.namespace = p_namespace and o.id = i.id
 		limit 1
 	) t
 	where t.lock_key is not null and t.status in ('FAILED', 'LOST', 'DISCARDED')
-		-- Each run of a schedule with catch_up stands for its own time. A task does not record its schedule.
-		and not (t.may_be_tick and not t.latest
-			and exists (select from catching_up s where s.name = t.name and (s.key is null or s.key = t.active_key)));
+		-- Each run of a schedule with catch_up stands for its own time. A task does not record its schedule, but all ticks have the
+		-- same fraction of a second. Redeclaring an interval changes that fraction, so there the key or the payload is enough.
+		and not (t.may_be_tick and not t.latest and exists (
+			select from catching_up s
+			where s.name = t.name and case when s.key is null then s.derives_key else s.key = t.active_key end
+				and (extract(microseconds from t.scheduled_at - s.next_at)::bigint % 1000000 = 0
+					or s.every is not null and (s.key is not null or s.payload = t.payload))));
 	if v_tasks.ids is null then
 		return;
 	end if;
 	select array_agg(k.hash order by t.ordinal) into v_hashes
 	from unnest(v_tasks.ids, v_tasks.names, v_tasks.keys, v_tasks.hashes) with ordinality t (id, name, key, hash, ordinal)
 	cross join lateral pgqueue._spelling_for_retry(p_namespace, t.id, t.name, t.key, t.hash) k;
+	if p_holders_only then
+		return query
+		select t.id, t.hash, holder.id, null::uuid, null::boolean
+		from unnest(v_tasks.ids, v_hashes, v_tasks.times, v_tasks.latest, v_tasks.names) t (id, hash, payload_time, latest, name)
+		{{ template "holder that counts" }};
+		return;
+	end if;
 
 	-- This is one statement, so that on Citus too it cannot miss a task that finishes or is archived meanwhile.
 	return query
@@ -76,28 +118,7 @@ begin
 		from requests r
 		window newest as (partition by r.hash order by r.counts desc, r.payload_time desc, r.id desc)
 	) t
-	left join lateral (
-		-- A pending task absorbs a plain request whatever its age, but cannot stand for a newer LATEST payload.
-		select b.id
-		from (
-			select u.task_id || u.beside as ids from pgqueue.unique_lock u
-			where u.namespace = p_namespace and u.key between t.hash and t.hash
-			order by u.key desc limit 1
-		) u
-		cross join lateral unnest(u.ids) with ordinality b (id, ordinal)
-		cross join lateral (
-			select o.status, o.expires_at, {{ template "payload time" "o" }} as payload_time
-			from pgqueue.task_live o
-			where o.namespace = p_namespace and o.id = b.id
-			limit 1
-		) p
-		where p.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(p.expires_at, p_now)
-			and ((p.payload_time, b.id) > (t.payload_time, t.id) or not t.latest and (
-				select y.on_duplicate from pgqueue.task_type y where y.namespace = p_namespace and y.name = t.name limit 1
-			) is distinct from 'LATEST')
-		order by b.ordinal
-		limit 1
-	) holder on true
+	{{ template "holder that counts" }}
 	where t.compared;
 end
 $$;

@@ -55,9 +55,9 @@ func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
 			Superseded: risks.Superseded, Dependent: risks.Dependent, Compensated: risks.Compensated, Withdrawn: risks.Withdrawn, Expired: risks.Expired,
 			Duplicates: p.Warnings.Duplicates,
 		}
-		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || p.skipReason(id) != "" }
+		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || p.SkipReason(id) != "" }
 		p.refusal = func(_ context.Context, t pgqueue.TaskSummary) (string, error) {
-			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), p.skipReason(t.ID)), nil
+			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), p.SkipReason(t.ID)), nil
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			if skipDuplicates {

@@ -34,6 +34,8 @@ type Action struct {
 	resumable bool
 	// edit is set by Edit and Copy, whose calls have the database check Options.Seen.
 	edit *pgqueue.PayloadEdit
+	// keyed is set by Reusing.
+	keyed map[pgqueue.TaskID]pgqueue.DuplicateExplanation
 	// check validates the action's arguments. It is optional.
 	check func(context.Context, *pgqueue.Client) error
 	// plan completes a new Plan for this action: it sets Plan.do, and may override the defaults that Prepare gave the other fields. It

@@ -39,9 +39,28 @@ func duplicateReason(d pgqueue.DuplicateExplanation) string {
 	return reason
 }
 
+// Reusing returns the action with the duplicates that an earlier plan has found, instead of searching again. That plan must retry the same
+// tasks, or more, with the same options.
+func (a Action) Reusing(earlier *Plan) Action {
+	a.keyed = earlier.keyed
+	return a
+}
+
+func (p *Plan) explainDuplicates(ctx context.Context, ids []pgqueue.TaskID) (found []pgqueue.DuplicateExplanation, _ error) {
+	if p.action.keyed == nil {
+		return p.client.ExplainDuplicates(ctx, ids)
+	}
+	for _, id := range ids {
+		if d, keyed := p.action.keyed[id]; keyed {
+			found = append(found, d)
+		}
+	}
+	return found, nil
+}
+
 // readDuplicates sets Plan.keyed and Warnings.Duplicates, for an action that retries these tasks.
 func (p *Plan) readDuplicates(ctx context.Context, ids []pgqueue.TaskID) error {
-	found, err := p.client.ExplainDuplicates(ctx, ids)
+	found, err := p.explainDuplicates(ctx, ids)
 	p.keyed = make(map[pgqueue.TaskID]pgqueue.DuplicateExplanation, len(found))
 	w := &p.Warnings.Duplicates
 	for _, d := range found {
@@ -75,8 +94,8 @@ func (p *Plan) readResumedDuplicates(ctx context.Context) error {
 	return p.readDuplicates(ctx, retried)
 }
 
-// skipReason returns why the action is expected to skip a task as a duplicate, or "".
-func (p *Plan) skipReason(id pgqueue.TaskID) string {
+// SkipReason returns why the action is expected to skip a task as a duplicate, or "".
+func (p *Plan) SkipReason(id pgqueue.TaskID) string {
 	if !p.Warnings.Duplicates.Skipped {
 		return ""
 	}
@@ -85,11 +104,12 @@ func (p *Plan) skipReason(id pgqueue.TaskID) string {
 
 // unskipped returns the tasks that the action does not skip as duplicates. Warnings concern only those.
 func (p *Plan) unskipped() []pgqueue.TaskID {
-	return slices.DeleteFunc(slices.Clone(p.ids), func(id pgqueue.TaskID) bool { return p.skipReason(id) != "" })
+	return slices.DeleteFunc(slices.Clone(p.ids), func(id pgqueue.TaskID) bool { return p.SkipReason(id) != "" })
 }
 
 // duplicateNow returns why a task that is about to be retried is a duplicate, or "". The application may have enqueued its key since the
-// plan was made. A duplicate of the plan stays one, unless it has been revived, for example with its member.
+// plan was made. Only a pending task is looked for, because each search for finished ones reads all tasks that await archiving. A duplicate
+// of the plan stays one, unless it has been revived, for example with its member.
 func (p *Plan) duplicateNow(ctx context.Context, id pgqueue.TaskID) (string, error) {
 	planned, keyed := p.keyed[id]
 	if !keyed {
@@ -102,11 +122,9 @@ func (p *Plan) duplicateNow(ctx context.Context, id pgqueue.TaskID) (string, err
 		}
 		return reason, nil
 	}
-	now, err := p.client.ExplainDuplicates(ctx, []pgqueue.TaskID{id})
-	if len(now) == 0 {
-		return "", err
-	}
-	return duplicateReason(now[0]), nil
+	var err error
+	planned.HolderID, err = p.client.DuplicateHolder(ctx, id)
+	return duplicateReason(planned), err
 }
 
 // Doubled returns the consequence of that kind, if there is one. Skipping duplicates does not prevent it.
@@ -124,7 +142,7 @@ func (p *Plan) predictDoubled(ctx context.Context, f *forecast, dependents []*wa
 	found, err := p.client.ExplainDuplicates(ctx, slices.Collect(maps.Keys(names)))
 	retried := map[uuid.UUID]bool{} // the keys of the other tasks that the action retries
 	for id, d := range p.keyed {
-		if _, dependent := names[id]; !dependent && p.skipReason(id) == "" {
+		if _, dependent := names[id]; !dependent && p.SkipReason(id) == "" {
 			retried[d.KeyHash] = true
 		}
 	}

@@ -1,0 +1,5 @@
+select task_id as id from pgqueue.enqueue_unique('send_mail', active_key => 'order:7') \gset
+select pgqueue.discard(:'id');
+select from pgqueue.enqueue_unique('send_mail', active_key => 'order:7');
+-- example
+select exists (select from pgqueue.duplicate_holder(:'id')) as held;
