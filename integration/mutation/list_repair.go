@@ -59,7 +59,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "newest payload skipped for an older holder",
-		Edits: []Edit{{"_newer_requests", "or not t.latest and (", "or ("}},
+		Edits: []Edit{{"_newer_requests", "array_agg(t.latest)", "array_agg(false)"}},
 		Tests: "TestQ56_Model",
 	},
 	{

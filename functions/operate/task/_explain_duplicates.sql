@@ -108,13 +108,13 @@ begin
 	end loop;
 
 	return query
-	select distinct on (d.task_id) d.task_id, d.key_hash, d.holder_id, d.newer_id, v_awaited ? d.task_id::text
+	select distinct d.task_id, d.key_hash, d.holder_id, d.newer_id, v_awaited ? d.task_id::text
 	from (
 		select k.task_id, k.key_hash, k.holder_id, k.newer_id from unnest(v_keyed) k
 		union all
 		select c.id::uuid, c.id::uuid, null, (v_replacements ->> c.id)::uuid from jsonb_object_keys(v_children) c (id)
 	) d
 	where d.task_id not in (select unnest(v_ancestors))
-	order by d.task_id, d.newer_id nulls first;
+	order by d.task_id;
 end
 $$;
