@@ -227,3 +227,26 @@ func TestDiagnose_OutageBesideManyStrayFailures(t *testing.T) {
 		})
 	}
 }
+
+// Diagnose reads only some of the successes that await archiving, so it must not compare them with all failures.
+func TestDiagnose_MildFailuresWhileArchivingIsBehind(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	// Of 450 mails, 5 fail. Only the last 10 successes are among the 10,000 latest, and the sample has few of the others.
+	addTasks(t, q, "mail", "mail", 435, "{}")
+	completeTasks(t, q, "mail", 435)
+	for range 2 {
+		addTasks(t, q, "other", "other", 5000, "{}")
+		completeTasks(t, q, "other", 5000)
+	}
+	for range 5 {
+		addTasks(t, q, "mail", "mail", 3, `{"max_attempts": 2}`)
+		failTasks(t, q, "mail", 1)
+		completeTasks(t, q, "mail", 2)
+		addTasks(t, q, "waiting", "waiting", 1100, "{}")
+	}
+	if got := Show(Problems(t, q.Pool, gen.DiagnoseParams{Namespace: &q.NS})); strings.Contains(got, "of type mail failed") {
+		t.Errorf("diagnose reports %s", got)
+	}
+}

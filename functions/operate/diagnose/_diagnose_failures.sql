@@ -10,7 +10,8 @@
 -- - One of each type in _failing_types that has not reached the rate so far. Only tasks of that type count. This part is chosen for its
 --   failures, so they must fill half of it, or the hour's failures must reach the rate among its successes too.
 --
--- The failing types share that part, so it can be too small to decide. Unless it contradicts them, the counts of the whole hour then do.
+-- The failing types share that part, so it can be too small to decide. Unless it contradicts them, the counts of the whole hour then do,
+-- if all of its successes are known.
 create or replace function pgqueue._diagnose_failures(p_namespace text, p_now timestamptz)
 returns setof pgqueue.finding
 language plpgsql
@@ -114,11 +115,12 @@ begin
 			where a.namespace = p_namespace and a.name = n.name and a.status in ('SUCCESSFUL', 'FAILED', 'LOST')
 		) c
 	) d
-	cross join lateral (
+	left join lateral (
 		-- The whole hour. The statistics keep a failure after a retry, so they count only as many as are still archived.
 		select greatest(v_failures[n.ordinal], d.archived_failures) as failed, d.successes + v_successes[n.ordinal] as successes,
 			greatest(v_permanent[n.ordinal], d.archived_failures) as permanent
-	) w
+		where v_successes[n.ordinal] is not null
+	) w on true
 	cross join lateral (
 		select o.*
 		from (

@@ -10,6 +10,7 @@ sleeping, or waiting for a signal or for child tasks (see _await). */ -}}
 -- Returns the task types with at least five failures in the last hour, each with the ID of one of them. That is the median, so a few stray
 -- failures of the type cannot move it away from an outage. Unlike _failed_tasks and _retrying_tasks, this function reads a bounded part of
 -- each index, and does not look up attempts. The counts are those of the tasks that it has read, which include few archived ones.
+-- successes is null if more tasks await archiving than it reads.
 create or replace function pgqueue._failing_types(
 	p_namespace text, p_now timestamptz, out task_name text, out task_id uuid, out failures bigint, out permanent bigint,
 	out successes bigint)
@@ -25,9 +26,15 @@ begin
 	select o.requeued_at into v_first {{ $requeued }} v_since order by o.requeued_at limit 1;
 	v_moments := array(select v_first + (p_now - v_first) * i / 60 from generate_series(0, 59) i where v_first is not null);
 	return query
+	with unarchived as materialized (
+		select {{ $columns }}
+		from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id is not null
+		order by o.lease_id desc limit {{ template "max scanned" }}
+	)
 	select t.name, percentile_disc(0.5) within group (order by t.id) filter (where {{ template "has failed" }}),
 		count(*) filter (where {{ template "has failed" }}),
-		count(*) filter (where t.status in ('FAILED', 'LOST')), count(*) filter (where t.status = 'SUCCESSFUL')
+		count(*) filter (where t.status in ('FAILED', 'LOST')),
+		case when (select count(*) from unarchived) < {{ template "max scanned" }} then count(*) filter (where t.status = 'SUCCESSFUL') end
 	from (
 		-- Retrying tasks: the latest ones, and a few from all over the hour. Each may be on another page.
 		(select {{ $columns }} {{ $requeued }} v_since order by o.requeued_at desc limit 1000)
@@ -37,9 +44,7 @@ begin
 		cross join lateral (select {{ $columns }} {{ $requeued }} m.at order by o.requeued_at limit 25) r
 		union all
 		-- Finished tasks that await archiving.
-		(select {{ $columns }}
-		from pgqueue.task_live o where o.namespace = p_namespace and o.lease_id is not null
-		order by o.lease_id desc limit {{ template "max scanned" }})
+		select * from unarchived
 		union all
 		-- Archived tasks: those that are exempt from pruning, those that were discarded after a failure, and each type's other failures.
 		(select {{ $columns }}
