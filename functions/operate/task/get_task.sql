@@ -14,6 +14,7 @@ declare
 	v_task pgqueue.task_view;
 begin
 	-- This query returns the same columns as task_view, but does not use that view, whose join may be planned as a scan of all leases.
+	-- The view leaves the task's own lease out of lease_expires_at, so that a condition on that column can start from the leases.
 	select t.namespace, t.id, t.name, t.queue, t.status, pgqueue._blocked_by(t.claimable, t.waits_for),
 		t.priority, t.attempt, t.max_attempts, t.run_after, t.scheduled_at,
 		t.created_at, t.started_at, t.finished_at, t.cancel_requested_at, nullif(t.lease_id, pgqueue._no_lease()), t.lease_number,
