@@ -84,6 +84,37 @@ func TestU1_MaintenanceGivesWayToAnUpgrade(t *testing.T) {
 	}
 }
 
+// U1: while an upgrade waits for a step of maintenance, it holds up neither schedules nor the transactions that it must wait for.
+func TestU1_UpgradeAwaitsMaintenanceHarmlessly(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, loaded := newMigratedDatabase(t), nextRelease(t, mustLoad(t))
+	monitor, running, other, migrator := s.connect(t), s.connect(t), s.connect(t), s.connect(t)
+	execute(t, monitor, `select pgqueue.declare_schedule('s', '{"task_name": "tick"}', every => '1 hour')`)
+	s.psql(t, must(t)(renderScript(loaded, 0, "prepare.sql")), "-o", os.DevNull)
+	execute(t, running, "begin; select pgqueue.release_stale()")
+	var upgrade errgroup.Group
+	upgrade.Go(func() error { return migrateTo(t.Context(), migrator, loaded, func(string) {}) })
+	awaitWaiter(t, monitor, running)
+
+	execute(t, other, "set lock_timeout = '100ms'")
+	for _, statements := range []string{
+		"select pgqueue.enqueue('send'); select pgqueue.maintain()",
+		"select count(*) from pgqueue.task_view; select pgqueue.maintain()",
+		"analyze pgqueue.task_history",
+	} {
+		if _, err := other.Exec(t.Context(), statements); err != nil {
+			t.Errorf("%s: %v", statements, err)
+		}
+	}
+	execute(t, other, "select pgqueue.run_job(gen_random_uuid(), 'schedules')")
+	wantResult(t, other, "select count(runner) from pgqueue.chore where name = 'runner of schedules'", "1")
+	execute(t, running, "commit")
+	if err := upgrade.Wait(); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestHistoryMaintenanceGivesWay(t *testing.T) {
 	for _, version := range withLegacy(olderReleases(t)) {
 		steps := []string{"prune()", "reap_lost()"}

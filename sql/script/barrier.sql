@@ -28,18 +28,28 @@ format(case
 
 {{- /*
 A step of maintenance can outlast the upgrade's wait for the barrier, and is repeated immediately while work is left. So these functions
-first share an advisory lock, which the upgrade takes while other calls still run. They wait for it before they hold any other lock.
-run_job returns instead, or else every worker would find the jobs overdue, and each job would occupy one of its connections.
+first share an advisory lock, which the upgrade takes before it locks any table. They wait for it, unless their transaction has already
+locked one of the tables: the upgrade must wait for that transaction anyway.
+
+run_job returns instead of waiting, or else every worker would find the jobs overdue, and each job would occupy one of its connections.
+The jobs schedules and watch have short steps, and continue.
 */ -}}
 {{- define "maintenance lock" }}hashtextextended('pgqueue.maintenance', 0){{ end }}
 
 {{- define "hold back maintenance" -}}
 case
-			when p.proname = 'run_job' then $step$if not pg_try_advisory_xact_lock_shared({{ template "maintenance lock" }}) then
-		return row('1 second', '{}', 0, 0, 0)::pgqueue.job_run;
+			when p.proname = 'run_job' then $step$if run_job.job in ('archive', 'prune', 'reap', 'wake') then
+		if not pg_try_advisory_xact_lock_shared({{ template "maintenance lock" }}) then
+			return row('1 second', '{}', 0, 0, 0)::pgqueue.job_run;
+		end if;
 	end if;$step$
 			when p.proname in ('archive_step', 'drain_step', 'maintain', 'prune', 'prune_step', 'reap_lost', 'release_stale', 'wake_step')
-				then $step$perform pg_advisory_xact_lock_shared({{ template "maintenance lock" }});$step$
+				then $step$if not pg_try_advisory_xact_lock_shared({{ template "maintenance lock" }}) then
+		perform pg_advisory_xact_lock_shared({{ template "maintenance lock" }})
+		where not exists (
+			select from pg_locks l join pg_class c on c.oid = l.relation
+			where l.pid = pg_backend_pid() and c.relnamespace = 'pgqueue'::regnamespace and c.relkind in ('r', 'p'));
+	end if;$step$
 		end
 {{- end }}
 
@@ -184,12 +194,14 @@ begin
 	if to_regproc('pgqueue._upgrade_barrier') is null then
 		return;
 	end if;
-	-- First take a lock that conflicts with autovacuum but not with reads or writes. The queue keeps running while this statement waits for
-	-- the server to cancel any autovacuum on these tables.
-	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
-	-- Let the running steps of maintenance end, and keep the next ones from starting. This blocks no other call either.
+	-- Let the running steps of maintenance end, and keep the next ones from starting. This blocks no other call. It comes before any lock on
+	-- a table, because a step's transaction may go on to need one, for example for ANALYZE.
 	perform set_config('lock_timeout', '5s', true);
 	perform pg_advisory_xact_lock({{ template "maintenance lock" }});
+	perform set_config('lock_timeout', '{{ lockTimeout }}', true);
+	-- Next take a lock that conflicts with autovacuum but not with reads or writes. The queue keeps running while this statement waits for
+	-- the server to cancel any autovacuum on these tables.
+	execute format('lock table %s in share update exclusive mode', array_to_string(v_tables, ', '));
 	-- Then lock the tables exclusively, with one deadline for all of them. The 750 ms are less than the default deadlock_timeout (1s). In a
 	-- deadlock, the upgrade therefore times out before the server would abort the application's transaction.
 	v_until := clock_timestamp() + interval '750 milliseconds';
