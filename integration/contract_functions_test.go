@@ -155,11 +155,13 @@ var bodyRules = map[string]string{
 		select format('%s: %s', f.signature, c[1]) from function f,
 			regexp_matches(f.prosrc, '\m((?:update|delete from) pgqueue\.\w+ \w+\M[^;]*)', 'g') c
 		where c[1] !~ 'namespace = (v_namespace|p_namespace|p_lease\.namespace|p_schedule\.namespace|coalesce\(\w+\.namespace, ''default''\))'`,
-	"ON CONFLICT names its index, so that the insert fails without it": FunctionsSQL + `
-		select f.signature from function f where f.prosrc ~ '\mon\s+conflict\s+do\M'`,
-	"so does every other insert of a key": FunctionsSQL + `
-		select f.signature from function f, regexp_matches(f.prosrc, '\minsert into pgqueue\.unique_[^;]*', 'g') c
-		where c[1] !~ '\mon conflict |_pkey''::regclass'`,
+	"ON CONFLICT DO NOTHING has no target, which would miss the index that REINDEX CONCURRENTLY builds": FunctionsSQL + `
+		select f.signature from function f where f.prosrc ~ '\mon\s+conflict\s+(\([^)]*\)|on\s+constraint\s+\w+)\s+do\s+nothing\M'`,
+	"an insert that relies on a primary key without a conflict target calls _require_primary_key": FunctionsSQL + `
+		select format('%s: %s', f.signature, c[2])
+		from function f, regexp_matches(regexp_replace(f.prosrc, '--[^\n]*', '', 'g'), '\m(insert into (pgqueue\.\w+)[^;]*)', 'g') c
+		where (c[1] ~ '\mon\s+conflict\s+do\M' or c[2] ~ '\.unique_' and c[1] !~ '\mon\s+conflict\M')
+			and strpos(c[1], format('pgqueue._require_primary_key(%L)', c[2])) = 0`,
 	"no volatile function in a set list": FunctionsSQL + `
 		select f.signature from function f, regexp_matches(f.prosrc, '\m(update pgqueue\.(?:(?!\mwhere\M|\mfrom\M|;).)*)', 'g') c, function g
 		where g.provolatile = 'v' and strpos(c[1], 'pgqueue.' || g.name || '(') > 0`,

@@ -67,7 +67,7 @@ func TestU2_RestoreBesideClients(t *testing.T) {
 
 	s.mustRun(t, "pg_restore", "--section=pre-data", dump)
 	client := s.connect(t)
-	noIndex := regexp.MustCompile(`no unique or exclusion constraint|_pkey".* does not exist`)
+	noIndex := regexp.MustCompile(`has no primary key|no unique or exclusion constraint`)
 	for _, call := range calls {
 		if _, err := client.Exec(t.Context(), "select pgqueue."+call); err == nil || !noIndex.MatchString(err.Error()) {
 			t.Errorf("%s before the primary keys exist: %v", call, err)

@@ -10,8 +10,9 @@ begin
 	end if;
 	select min(t.namespace) into v_namespace from pgqueue.task_live t where t.namespace > coalesce(p_position #>> '{}', '');
 	if v_namespace is not null then
-		insert into pgqueue.chore (namespace, name, due_at) values (v_namespace, 'upgrade', v_now)
-		on conflict (namespace, name) do nothing;
+		insert into pgqueue.chore (namespace, name, due_at)
+		values (v_namespace, 'upgrade', case when pgqueue._require_primary_key('pgqueue.chore') then v_now end)
+		on conflict do nothing;
 	end if;
 	return to_jsonb(v_namespace);
 end

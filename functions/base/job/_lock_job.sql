@@ -35,8 +35,9 @@ begin
 			v_lock_timeout := current_setting('lock_timeout');
 			begin
 				perform pgqueue._set_lock_timeout('50ms');
-				insert into pgqueue.chore (namespace, name, due_at) values (p_namespace, v_name, v_first_due)
-				on conflict (namespace, name) do nothing;
+				insert into pgqueue.chore (namespace, name, due_at)
+				values (p_namespace, v_name, case when pgqueue._require_primary_key('pgqueue.chore') then v_first_due end)
+				on conflict do nothing;
 				perform pgqueue._set_lock_timeout(v_lock_timeout);
 			exception when lock_not_available then
 				-- Another session has inserted the row and not yet committed. This session cannot see the row's due time, so it treats the

@@ -15,12 +15,14 @@ declare
 begin
 	if p_release is not null then
 		perform pgqueue._check_release(p_release);
-		insert into pgqueue.app_release (namespace, number, withdrawn) values (p_namespace, p_release, false)
-		on conflict (namespace, number) do nothing;
+		insert into pgqueue.app_release (namespace, number, withdrawn)
+		values (p_namespace, case when pgqueue._require_primary_key('pgqueue.app_release') then p_release end, false)
+		on conflict do nothing;
 		-- withdraw_release waits for this lock, so it sees every declaration that the release has made.
 		perform from pgqueue.app_release r where r.namespace = p_namespace and r.number = p_release for share;
-		insert into pgqueue.declaration (namespace, name, kind) values (p_namespace, p_name, p_kind)
-		on conflict (namespace, name, kind) do nothing;
+		insert into pgqueue.declaration (namespace, name, kind)
+		values (p_namespace, p_name, case when pgqueue._require_primary_key('pgqueue.declaration') then p_kind end)
+		on conflict do nothing;
 	end if;
 	select o.* into d
 	from pgqueue.declaration o

@@ -18,8 +18,8 @@ begin
 	-- Serialize grants, because concurrent changes to the privileges of one object would fail.
 	lock table pgqueue.role_grant in share row exclusive mode;
 	insert into pgqueue.role_grant (namespace, role_name, kind)
-	values (coalesce(p_namespace, ''), p_role_name, p_kind)
-	on conflict (namespace, role_name, kind) do nothing;
+	values (coalesce(p_namespace, ''), p_role_name, case when pgqueue._require_primary_key('pgqueue.role_grant') then p_kind end)
+	on conflict do nothing;
 	if found then
 		perform pgqueue._audit(coalesce(p_namespace, ''), 'grant_' || lower(p_kind::text collate "C"),
 			jsonb_build_object('role_name', p_role_name));

@@ -13,8 +13,9 @@ begin
 		v_lock_timeout := current_setting('lock_timeout');
 		begin
 			perform pgqueue._set_lock_timeout('50ms');
-			insert into pgqueue.queue (namespace, name) values (p_namespace, p_queue)
-			on conflict (namespace, name) do nothing;
+			insert into pgqueue.queue (namespace, name)
+			values (p_namespace, case when pgqueue._require_primary_key('pgqueue.queue') then p_queue end)
+			on conflict do nothing;
 			perform pgqueue._set_lock_timeout(v_lock_timeout);
 		exception when lock_not_available then
 			return;

@@ -25,8 +25,9 @@ begin
 	if not found then
 		v_used_at := greatest(v_used_at, r.used_at + interval '50 ms');
 		insert into pgqueue.rotation (namespace, queue, priority, task_names_hash, slot, used_at, lane, served, limited_task_id)
-		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_used_at, r.lane, r.served, r.limited_task_id)
-		on conflict (namespace, queue, priority, task_names_hash, slot, used_at) do nothing;
+		values (p_namespace, r.queue, r.priority, r.task_names_hash, r.slot, v_used_at, r.lane, r.served,
+			case when pgqueue._require_primary_key('pgqueue.rotation') then r.limited_task_id end)
+		on conflict do nothing;
 	end if;
 end
 $$;

@@ -80,8 +80,9 @@ begin
 		if not found then
 			v_id_time := coalesce(v_id_time, pgqueue._now());
 			v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_id_time));
-			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, r.lock_key, v_id)
-			on conflict (namespace, key) do nothing;
+			insert into pgqueue.unique_lock (namespace, key, task_id)
+			values (p_namespace, r.lock_key, case when pgqueue._require_primary_key('pgqueue.unique_lock') then v_id end)
+			on conflict do nothing;
 			exit when found;
 			continue;
 		end if;

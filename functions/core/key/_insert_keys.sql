@@ -1,5 +1,4 @@
--- Inserts the active keys of a batch, in byte order. Raises unique_violation unless all of them are new. ON CONFLICT would be slower, so
--- a cast names the primary key instead. It costs nothing, and fails while a restore has not yet built that index.
+-- Inserts the active keys of a batch, in byte order. Raises unique_violation unless all of them are new.
 create or replace function pgqueue._insert_keys(p_namespace text, p_ids uuid[], p_lock_keys uuid[])
 returns void
 language plpgsql
@@ -8,7 +7,7 @@ as $$
 begin
 	insert into pgqueue.unique_lock (namespace, key, task_id)
 	select p_namespace, i.key, i.id from (select unnest(p_lock_keys), unnest(p_ids)) i (key, id)
-	where i.key is not null and 'pgqueue.unique_lock_pkey'::regclass is not null
+	where i.key is not null and pgqueue._require_primary_key('pgqueue.unique_lock')
 	order by i.key;
 end
 $$;

@@ -21,8 +21,9 @@ begin
 		where l.namespace = p_namespace and l.key = p_key
 		returning l.task_id into v_holder;
 		if not found then
-			insert into pgqueue.unique_lock (namespace, key, task_id) values (p_namespace, p_key, p_task_id)
-			on conflict (namespace, key) do nothing;
+			insert into pgqueue.unique_lock (namespace, key, task_id)
+			values (p_namespace, p_key, case when pgqueue._require_primary_key('pgqueue.unique_lock') then p_task_id end)
+			on conflict do nothing;
 			if found then
 				return null;
 			end if;

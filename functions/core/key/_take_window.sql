@@ -22,8 +22,8 @@ begin
 			insert into pgqueue.unique_window (namespace, key, task_id, fingerprint, policy_hash, task_name, window_key, accepted_at,
 				expires_at)
 			values (p_namespace, r.window_hash, p_task_id, r.fingerprint, r.policy_hash, r.task_name, r.window_key, v_now,
-				pgqueue._add_delay(v_now, r.window_length))
-			on conflict (namespace, key) do nothing;
+				case when pgqueue._require_primary_key('pgqueue.unique_window') then pgqueue._add_delay(v_now, r.window_length) end)
+			on conflict do nothing;
 		else
 			select k.* into v_state from pgqueue._key_states(p_namespace, array[r.lock_key], array[r.window_hash], v_now) k;
 			if r.grouped and v_now < v_state.expires_at and (v_state.window_task).status is not null then

@@ -52,7 +52,8 @@ begin
 	insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error)
 	select p_lease.namespace, k.id, k.number, k.attempt, 'LOST', p_lease.worker, k.started_at, p_now, v_error
 	from unnest(v_ids, v_numbers, v_attempts, v_starts) k (id, number, attempt, started_at)
-	on conflict (namespace, task_id, lease_number) do nothing;
+	where pgqueue._require_primary_key('pgqueue.attempt')
+	on conflict do nothing;
 	if v_refunded is not null then
 		update pgqueue.task_live t
 		set attempt = t.attempt - 1

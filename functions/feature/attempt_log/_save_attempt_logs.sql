@@ -18,7 +18,7 @@ begin
 	insert into pgqueue.attempt_log (namespace, task_id, lease_number, log)
 	select p_namespace, i.id, i.number, i.log
 	from unnest(p_task_ids, p_lease_numbers, p_statuses, p_logs) i (id, number, status, log)
-	where i.status is not null and i.log is not null
-	on conflict (namespace, task_id, lease_number) do nothing;
+	where i.status is not null and i.log is not null and pgqueue._require_primary_key('pgqueue.attempt_log')
+	on conflict do nothing;
 end
 $$;

@@ -72,9 +72,9 @@ begin
 	insert into pgqueue.group_member (namespace, group_id, task_id, joined_at, state, name, status)
 	select p_namespace, i.group_id, i.task_id, i.joined_at, coalesce(i.state, 'PENDING'), i.name, i.status
 	from rows from (unnest(v_states, v_names, v_statuses), unnest(p_members)) i (state, name, status)
-	where i.task_id <> i.group_id
+	where i.task_id <> i.group_id and pgqueue._require_primary_key('pgqueue.group_member')
 	-- All callers insert rows in the same order, so that concurrent inserts cannot deadlock.
 	order by i.group_id, i.task_id, i.joined_at, i.state desc
-	on conflict (namespace, group_id, task_id) do nothing;
+	on conflict do nothing;
 end
 $$;

@@ -19,8 +19,9 @@ declare
 	v_pauses bigint;
 	v_ids uuid[];
 begin
-	insert into pgqueue.pause (namespace, key, kind, paused_at) values (v_namespace, v_key, v_kind, v_now)
-	on conflict on constraint pause_pkey do nothing;
+	insert into pgqueue.pause (namespace, key, kind, paused_at)
+	values (v_namespace, v_key, v_kind, case when pgqueue._require_primary_key('pgqueue.pause') then v_now end)
+	on conflict do nothing;
 	if not found then
 		return false;
 	end if;

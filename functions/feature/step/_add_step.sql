@@ -43,8 +43,8 @@ begin
 			namespace, task_id, name, number, kind, state, lease_number, bytes, created_at, saved_at, deadline, result,
 			signals, group_id, until, total_bytes)
 		values (p_namespace, p_task_id, p_name, v_number, p_kind, p_state, p_lease_number, v_bytes, p_now, v_saved_at, p_deadline, p_result,
-			p_signals, p_group_id, p_until, v_total::integer)
-		on conflict (namespace, task_id, name) do nothing;
+			p_signals, p_group_id, p_until, case when pgqueue._require_primary_key('pgqueue.step') then v_total::integer end)
+		on conflict do nothing;
 		exit when found;
 		select s.kind, s.state, s.signals, s.group_id, s.until into v_old
 		from pgqueue.step s

@@ -11,8 +11,8 @@ declare
 begin
 	perform pgqueue._set_lock_timeout('50ms');
 	insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at)
-	values (p_namespace, p_task_id, p_generation, p_name, 0, p_now)
-	on conflict (namespace, task_id, generation, name) do nothing;
+	values (p_namespace, p_task_id, p_generation, p_name, 0, case when pgqueue._require_primary_key('pgqueue.signal') then p_now end)
+	on conflict do nothing;
 	perform pgqueue._set_lock_timeout(v_lock_timeout);
 exception when lock_not_available then
 	return;

@@ -57,8 +57,9 @@ begin
 	if v_task.status <> 'SUCCESSFUL' and (v_wait.deadline <= v_now) is not true then
 		v_bytes := octet_length(v_value::text);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
-		values (v_namespace, v_id, v_task.generation, send_signal.name, v_bytes, v_now, v_value)
-		on conflict on constraint signal_pkey do nothing;
+		values (v_namespace, v_id, v_task.generation, send_signal.name, v_bytes, v_now,
+			case when pgqueue._require_primary_key('pgqueue.signal') then v_value end)
+		on conflict do nothing;
 		v_stored := found;
 	end if;
 	select count(g.value) as signals, sum(g.bytes) as bytes, bool_or(g.name = send_signal.name and g.value is not null) as sent,

@@ -62,8 +62,8 @@ begin
 	select p_namespace, c.original_id, coalesce(p_hash, int4send(c.ordinal) || uuid_send(c.task_id)), c.task_id, p_now,
 		case when c.disposition = 'REPLACED' then c.new_id end
 	from rows from (unnest(p_task_ids), unnest(v_ids), unnest(receipts)) c (original_id, new_id)
-	where c.task_id <> c.original_id and c.disposition <> 'REUSED'
-	on conflict (namespace, original_id, request_hash) do nothing;
+	where c.task_id <> c.original_id and c.disposition <> 'REUSED' and pgqueue._require_primary_key('pgqueue.task_copy')
+	on conflict do nothing;
 	foreach v_copy in array receipts loop
 		v_task_id := p_task_ids[v_copy.ordinal];
 		continue when (v_copy.task_id <> v_task_id) is not true;

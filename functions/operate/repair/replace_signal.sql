@@ -34,8 +34,9 @@ begin
 	loop -- repeats if another transaction sends this signal between the delete and the insert
 		perform pgqueue._delete_signal(v_namespace, replace_signal.task_id, v_generation, replace_signal.name);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
-		values (v_namespace, replace_signal.task_id, v_generation, replace_signal.name, v_bytes, v_now, v_value)
-		on conflict on constraint signal_pkey do nothing;
+		values (v_namespace, replace_signal.task_id, v_generation, replace_signal.name, v_bytes, v_now,
+			case when pgqueue._require_primary_key('pgqueue.signal') then v_value end)
+		on conflict do nothing;
 		exit when found;
 	end loop;
 	select count(g.value) as signals, sum(g.bytes) as bytes into v_total

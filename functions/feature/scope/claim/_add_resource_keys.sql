@@ -21,7 +21,8 @@ begin
 	with added as (
 		insert into pgqueue.resource_key (namespace, key, holders, fence, lines)
 		select p_namespace, a.key, a.tasks, p_fence, '{}' from unnest(p_requests) a
-		on conflict (namespace, key) do nothing
+		where pgqueue._require_primary_key('pgqueue.resource_key')
+		on conflict do nothing
 		returning key, holders
 	)
 	select array_agg(row(a.key, a.holders)::pgqueue._slot_request) into v_added from added a;
