@@ -108,7 +108,7 @@ func TestHiddenStateIsListed(t *testing.T) {
 	setting := regexp.MustCompile(`set_config\('(pgqueue\.\w+)'`)
 	for file, code := range bodies(t) {
 		if strings.Contains(code, "pgqueue.chore") || strings.Contains(code, "_lock_job") {
-			for _, m := range row.FindAllStringSubmatch(code, -1) {
+			for _, m := range row.FindAllStringSubmatch(strings.ReplaceAll(code, "'pgqueue.chore'", ""), -1) {
 				name := strings.TrimSuffix(m[1], "watch") // of "runner of JOB"
 				if delete(unused, name); listed[name] == "" {
 					t.Errorf("%s uses the row %q of chore: add it to base/job/README.md", file, name)

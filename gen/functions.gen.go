@@ -2098,8 +2098,8 @@ type TaskView struct {
 	LeaseNumber int
 	// The worker that is running the task, or last ran it.
 	Worker *string
-	// When a RUNNING task can be reclaimed unless its worker sends a heartbeat: when the lease in lease_id expires, or later if the
-	// task has a longer lease of its own. Null if the worker has closed that lease.
+	// When the lease in lease_id expires; null if it is closed. For a RUNNING task, get_task returns when it can be reclaimed,
+	// which is later if it has a longer lease of its own.
 	LeaseExpiresAt *time.Time
 	// The explicit or derived active key. A derived key is null if the row no longer yields it, as after a move to another queue.
 	ActiveKey *string

@@ -88,9 +88,8 @@ type Severity = gen.Severity
 //		LeaseNumber int
 //		// The worker that is running the task, or last ran it.
 //		Worker *string
-//		// When a RUNNING task can be reclaimed unless its worker sends a heartbeat: when the lease in
-//		// LeaseID expires, or later if the task has a longer lease of its own. Nil if the worker has
-//		// closed that lease.
+//		// When the lease in LeaseID expires; nil if it is closed. For a RUNNING task, get_task returns
+//		// when it can be reclaimed, which is later if it has a longer lease of its own.
 //		LeaseExpiresAt *time.Time
 //		// The explicit or derived active key. A derived key is nil if the row no longer yields it, as
 //		// after a move to another queue.
