@@ -335,15 +335,18 @@ test('tasks of 250 ms are prefetched from a steady backlog, up to the option', a
   const receipts = await enqueueMany(pool, Array(80).fill({ taskName: 'wait', runAfter: new Date(Date.now() - 60_000) }));
   await withWorker({ concurrency: 10, prefetch: 2 }, { wait }, async () => {
     const held = [];
-    for (let ended = 0; ended < 60; ended++) {
-      await eventually(() => running.length === 10);
-      await until("count(*) = $1 from pgqueue.task where status = 'SUCCESSFUL'", ended);
-      held.push((await rows("select count(*)::int from pgqueue.task where status = 'RUNNING'"))[0][0]);
-      advance(ended ? 0.025 : 0.25);
-      running.shift()();
+    try {
+      for (let ended = 0; ended < 60; ended++) {
+        await eventually(() => running.length === 10);
+        await until("count(*) = $1 from pgqueue.task where name = 'wait' and status = 'SUCCESSFUL'", ended);
+        held.push((await rows("select count(*)::int from pgqueue.task where status = 'RUNNING'"))[0][0]);
+        advance(ended ? 0.025 : 0.25);
+        running.shift()();
+      }
+    } finally {
+      open = true;
+      for (const end of running) end();
     }
-    open = true;
-    for (const end of running) end();
     assert.deepEqual(await Promise.all(receipts.map(resultOf)), Array(80).fill(1));
     assert.deepEqual([Math.max(...held.slice(10, 25)), Math.max(...held.slice(40))], [10, 12], String(held));
   });
