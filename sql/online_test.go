@@ -297,7 +297,9 @@ func TestMigrateUnderAPublication(t *testing.T) {
 	for from := range 5 {
 		s := newDatabase(t)
 		conn := s.connect(t)
-		mustMigrate(t, conn, mustLoad(t)[:from])
+		if from > 0 {
+			mustMigrate(t, conn, mustLoad(t)[:from])
+		}
 		// Recreate the state that releases up to schema 4 left, in which schema_migration has no replica identity. The table has no primary
 		// key, so the setting "default" gives it none.
 		execute(t, conn, "alter table if exists pgqueue.schema_migration replica identity default")
