@@ -14,7 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -63,17 +62,6 @@ func laterSources(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return root
-}
-
-// awaitWaiter returns the process that waits for holder.
-func awaitWaiter(t *testing.T, monitor, holder *pgx.Conn) (pid int) {
-	t.Helper()
-	query := fmt.Sprintf("select coalesce(min(pid), 0) from pg_stat_activity where %d = any (pg_blocking_pids(pid))", holder.PgConn().PID())
-	await(t, "the migrator to wait", nil, func() bool {
-		pid = value[int](t, monitor, query)
-		return pid != 0
-	})
-	return pid
 }
 
 // U3: the Python package's migrator behaves like Migrate beside other migrators, calls and long transactions, and after a failure.

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 var (
@@ -82,6 +84,17 @@ func await(t testing.TB, what string, running []*application, done func() bool) 
 			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
+}
+
+// awaitWaiter returns the process that waits for holder.
+func awaitWaiter(t *testing.T, monitor, holder *pgx.Conn) (pid int) {
+	t.Helper()
+	query := fmt.Sprintf("select coalesce(min(pid), 0) from pg_stat_activity where %d = any (pg_blocking_pids(pid))", holder.PgConn().PID())
+	await(t, "the migrator to wait", nil, func() bool {
+		pid = value[int](t, monitor, query)
+		return pid != 0
+	})
+	return pid
 }
 
 func awaitProgress(t testing.TB, running ...*application) {
