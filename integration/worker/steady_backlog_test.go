@@ -119,7 +119,7 @@ func (b *backlog) stall(f func()) {
 
 func (b *backlog) awaitDrained() {
 	b.t.Helper()
-	for Value[bool](b.t, b.Admin, "select exists (select from pgqueue.task where status in ('READY', 'RUNNING'))") {
+	for Value[int](b.t, b.Admin, "select count(*) from pgqueue.task where status in ('READY', 'RUNNING')") > 0 {
 		if time.Sleep(500 * time.Millisecond); time.Since(b.start) > time.Minute {
 			b.t.Fatal("the backlog does not drain")
 		}
@@ -208,12 +208,14 @@ func TestL17_WhileTasksArePrefetched(t *testing.T) {
 		run   func(b *backlog, prefetched []int, stop func())
 	}{
 		"a cancellation": {lease: short, run: func(b *backlog, prefetched []int, _ func()) {
-			b.Exec(b.t, "select pgqueue.cancel(id) "+theirIDs, prefetched)
+			for _, id := range Value[[]string](b.t, b.Admin, "select array_agg(id::text) "+theirIDs, prefetched) {
+				b.Exec(b.t, "select pgqueue.cancel($1)", id)
+			}
 			b.stall(func() { time.Sleep(120 * ms) })
 			b.wantEachOnce(tasks - len(prefetched))
 		}},
 		"a lost lease": {lease: short, run: func(b *backlog, prefetched []int, _ func()) {
-			b.Exec(b.t, "select pgqueue.close_lease(id) from pgqueue.lease")
+			b.Exec(b.t, "select pgqueue.close_lease($1)", Value[string](b.t, b.Admin, "select id::text from pgqueue.lease"))
 			b.stall(func() { time.Sleep(120 * ms) })
 			b.awaitDrained()
 			for _, n := range prefetched {
