@@ -183,11 +183,14 @@ func stateOf(conn *pgx.Conn) *callState {
 	return state
 }
 
-// toPrepare counts a use of sql on this connection, and returns how many of the call's five statements to run as prepared ones. Preparing
-// one takes a round trip. On a new connection that could delay a worker's heartbeat until its lease expires, so the first few uses prepare
+// toPrepare counts a use of sql on this connection, and returns how many of the call's statements to run as prepared ones. Preparing one
+// takes a round trip. On a new connection that could delay a worker's heartbeat until its lease expires, so the first few uses prepare
 // none. Each later use prepares one more, so that no call is delayed by more than one round trip.
+//
+// It stops after COMMIT, because a statement that refers to the open cursor must never be prepared. A pooler such as PgBouncer shares
+// prepared statements among its clients, and PostgreSQL crashes if one of them describes a FETCH whose cursor has since been closed.
 func (s *callState) toPrepare(sql string) int {
-	const unprepared, statements = 3, 5
+	const unprepared, statements = 3, 3 // BEGIN, DECLARE and COMMIT
 	if s.config.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement {
 		return 0
 	}
