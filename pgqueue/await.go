@@ -150,7 +150,8 @@ func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
 func (c *Client) awaitResult(t *SettledTask) (TaskID, awaited) {
 	if t.Status == "" {
 		return t.TaskID, awaited{err: &Error{Code: codeUnknownTask, err: ErrUnknownTask, Message: fmt.Sprintf(
-			"unknown task: there is no task %s in namespace %q; if it existed, its retention has passed (a retention of 0 deletes a task and its result on completion)",
+			"unknown task: there is no task %s in namespace %q; if it existed, its retention has passed (a retention of 0 deletes a task and its result on completion), "+
+				"or a lagging replica answered",
 			t.TaskID, c.namespace)}}
 	}
 	return t.TaskID, awaited{settled: t}

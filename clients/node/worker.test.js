@@ -157,7 +157,8 @@ test('awaitResult', async () => {
   const { taskId } = await enqueue(pool, 'pending');
   await assert.rejects(awaitResult(pool, taskId, { timeout: 0.01 }), ResultTimeout);
   await assert.rejects(awaitResult(pool, taskId, { timeout: 1e9, signal: AbortSignal.timeout(10) }), { name: 'TimeoutError' });
-  await assert.rejects(awaitResult(pool, taskId, { namespace: 'other' }), UnknownTaskError);
+  await assert.rejects(awaitResult(pool, taskId, { namespace: 'other' }),
+    (error) => error instanceof UnknownTaskError && /lagging replica/.test(error.message));
   await assert.rejects(awaitResult({ query: () => Promise.reject(new RangeError('down')) }, taskId), RangeError);
   await rows("select pgqueue.complete(id, lease_number, '9007199254740993') from pgqueue.claim(pgqueue.open_lease('test'))");
   let queries = 0;

@@ -43,7 +43,9 @@ export async function awaitResult(db, id, { signal, ...options } = {}) {
     void pause(options.timeout ?? Infinity, ended.signal)
       .then(() => reject(new ResultTimeout(`timed out waiting for task ${taskId}`, waiter.outage)));
   }).finally(() => ended.abort());
-  if (!row.status) throw new UnknownTaskError(`unknown task: ${taskId} was pruned, is not committed, or is in another namespace`);
+  if (!row.status) {
+    throw new UnknownTaskError(`unknown task: ${taskId} was pruned, is not committed, or is in another namespace, or a lagging replica answered`);
+  }
   if (row.status !== 'SUCCESSFUL') throw Unsuccessful.of('task', row);
   return readableResult(row);
 }

@@ -120,7 +120,7 @@ class Libraries(Queue):
                 self.assertRaises(pgqueue.InvalidStateError, pgqueue.await_result, db, task_id, timeout=0)
                 self.assertEqual(self.count("mail"), committed)
             self.assertRaises(pgqueue.ResultTimeout, pgqueue.await_result, db, task_id, timeout=0.02, **self.here)
-            self.assertRaises(pgqueue.UnknownTaskError, pgqueue.await_result, db, task_id)
+            self.assertRaisesRegex(pgqueue.UnknownTaskError, "lagging replica", pgqueue.await_result, db, task_id)
         for pool in engine, self.enterContext(psycopg_pool.ConnectionPool(URL, min_size=1, open=False)):
             self.assertEqual(pgqueue.await_result(pool, self.finished, **self.here), 7)
 

@@ -87,7 +87,9 @@ def pauses(timeout: Duration | None) -> Iterator[float]:
 def result_of(row: dict[str, Any]) -> Any:
     task_id, status = row["task_id"], row["status"]
     if status is None:
-        raise UnknownTaskError(f"unknown task: {task_id} is uncommitted, past its retention or in another namespace")
+        raise UnknownTaskError(
+            f"unknown task: {task_id} is uncommitted, past its retention or in another namespace, or a lagging replica answered"
+        )
     if status != "SUCCESSFUL":
         raise Unsuccessful(f"task {task_id} is {status}: {row['error'] or 'no error'}", task_id, status)
     return readable_result(task_id, row["result"])
