@@ -144,7 +144,7 @@ func TestFailoverAndRouter(t *testing.T) {
 func TestSeparateListener(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, other *pgxpool.Pool, _ *pgqueue.Client) error {
 		poolerURL, directURL := other.Config().ConnString(), other.Config().ConnString()
-		pool, err := pgxpool.New(ctx, poolerURL) // postgres://app@pgbouncer:6432/app?default_query_exec_mode=cache_describe
+		pool, err := pgxpool.New(ctx, poolerURL) // postgres://app@pgbouncer:6432/app
 		must(t, err)
 		defer pool.Close()
 		direct, err := pgx.ParseConfig(directURL) // postgres://app@db:5432/app
