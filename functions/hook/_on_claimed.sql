@@ -15,7 +15,7 @@ declare
 	c alias for p_claim;
 	v_woken text[];
 begin
-	if p_found.promoted then -- fairness: tasks have moved from the timer lane to their keys' lanes
+	if p_found.promoted then -- fairness: the round robin has locked tasks that it did not claim
 		c.notify := c.notify || array(select q from pgqueue._queues_to_notify(c.namespace, p_queue, c.now, c.now) q);
 	end if;
 	if c.screened and cardinality(c.tasks) > 0 then

@@ -60,3 +60,17 @@ func TestL14_TurnBesidePrefetching(t *testing.T) {
 		t.Errorf("the turns were %s, want ab", got)
 	}
 }
+
+// L17: a claim writes only the tasks that it returns, although it meets one that cannot be prefetched.
+func TestL17_TurnsUndoNoStarts(t *testing.T) {
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	q.Load(t, "abd", 5)
+	q.Load(t, "c", 5, `"max_attempts": 1`)
+	if got := prefetchTurns(t, q, 1, 9); got != "ab" {
+		t.Errorf("the turns were %s, want ab", got)
+	}
+	if n := Value[int](t, q.Pool, "select count(requeued_at) from pgqueue.task where namespace = $1::text", q.NS); n > 0 {
+		t.Errorf("%d tasks were started and put back", n)
+	}
+}

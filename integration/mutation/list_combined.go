@@ -49,7 +49,7 @@ var combined = []Mutation{
 	},
 	{
 		Name:  "last attempt that is prefetched",
-		Edits: []Edit{{"_unsafe_to_prefetch", "p.attempt >= p.max_attempts", "false"}},
+		Edits: []Edit{{"_unsafe_to_prefetch", "::integer >= t.max_attempts", "::integer < 0"}},
 		Tests: "TestL17_Prefetch",
 	},
 	{

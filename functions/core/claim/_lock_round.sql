@@ -23,14 +23,14 @@ coalesce(
 --
 -- The results are:
 -- ctids: the locked rows, in the order in which their tasks should start, or null if there are none.
--- lane: the lane of the last task in ctids.
--- served: how many tasks that lane has contributed in its current turn, or null if the turn is complete.
+-- lanes: the lane of each task in ctids.
+-- served: for each task, how many its lane has contributed in the current turn up to that task, or null if that completes the turn.
 -- heads: where to continue in the lanes that contributed as many tasks as they were allowed, and so may have more tasks.
 -- total_weight: the sum of the weights of the lanes in heads.
 create or replace function pgqueue._lock_round(
 	p_namespace text, p_queue text, p_task_names text[], p_suspect_floor integer, p_limit integer, p_now timestamptz, p_priority integer,
 	p_heads pgqueue._lane_start[], p_lane text, p_turns integer, p_served integer, p_weighted boolean, p_deferred tid[],
-	out ctids tid[], out lane text, out served integer, out heads pgqueue._lane_start[], out total_weight integer)
+	out ctids tid[], out lanes text[], out served integer[], out heads pgqueue._lane_start[], out total_weight integer)
 returns record
 language plpgsql
 volatile
@@ -102,10 +102,10 @@ begin
 		) c
 		limit p_limit
 	)
-	select array_agg(c.row_id), (array_agg(c.lane))[count(*)], (array_agg(nullif(c.served % c.weight, 0)))[count(*)],
+	select array_agg(c.row_id), array_agg(c.lane), array_agg(nullif(c.served % c.weight, 0)),
 		array_agg(row(c.lane, c.run_after, c.id, c.singles)::pgqueue._lane_start) filter (where c.served = c.weight * p_turns),
 		(sum(c.weight) filter (where c.served = c.weight * p_turns))::integer
-	into ctids, lane, served, heads, total_weight
+	into ctids, lanes, served, heads, total_weight
 	from (
 		select *
 		from (
