@@ -332,3 +332,33 @@ func TestL17_UrgentTaskBesideSteadyBacklog(t *testing.T) {
 		}
 	})
 }
+
+// L17: a drain has no steady backlog, because other drains would exit while it holds the last tasks.
+func TestL17_DrainHasNoSteadyBacklog(t *testing.T) {
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		const tasks = 120
+		b := newBacklog(t, h, tasks, "")
+		NoError(t, b.newWorker(pgqueue.WorkerConfig{}).RunUntilEmpty(t.Context()))
+		if b.wantEachOnce(tasks); b.mostWaiting > 0 {
+			t.Errorf("the drain prefetched up to %d tasks", b.mostWaiting)
+		}
+	})
+}
+
+// L17: a worker keeps prefetching short tasks although one tenant's tasks cannot be prefetched.
+func TestL17_PrefetchBesideLastAttempts(t *testing.T) {
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		const tasks, tenants = 600, 20
+		b := newBacklog(t, h, tasks, "jsonb_build_object('fairness_key', (i % 20)::text, 'max_attempts', case when i % 20 = 0 then 1 else 5 end)")
+		b.durations = []time.Duration{0}
+		defer StartWorker(t, b.newWorker(pgqueue.WorkerConfig{}))()
+		b.wantEachOnce(tasks)
+		b.locked(func() {
+			if most := tasks / tenants * 6 / 5; b.claims > most {
+				t.Errorf("%d tasks took %d claims, want at most %d: about one for each rotation", tasks, b.claims, most)
+			}
+		})
+	})
+}
