@@ -422,7 +422,22 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "hour that comes twice counted once with an hour field of *",
-		Edits: []Edit{{"_tick_of_day", "where p_every_hour", "where false"}},
+		Edits: []Edit{{"_tick_of_day", "v_tick := v_first;", "null;"}},
+		Tests: "TestT9_",
+	},
+	{
+		Name:  "day that ends at a skipped time",
+		Edits: []Edit{{"_tick_of_day", "continue when v_tick at time zone p_zone <> v_local;", "if v_tick at time zone p_zone <> v_local then return; end if;"}},
+		Tests: "TestT9_",
+	},
+	{
+		Name:  "tick of the previous day overlooked after midnight",
+		Edits: []Edit{{"_next_tick", "v_day := v_from::date;", "v_day := (v_after at time zone v_zone)::date;"}},
+		Tests: "TestT9_",
+	},
+	{
+		Name:  "search that stops at the first tick near a change of the clocks",
+		Edits: []Edit{{"_tick_of_day", " + pgqueue._clock_shift(p_zone, tick)", ""}},
 		Tests: "TestT9_",
 	},
 	{

@@ -21,10 +21,13 @@ declare
 	v_every_hour boolean := v_fields[2] ~ E'^(\\*|00?/)';
 	-- As in standard cron, if both the day of month and the day of week are restricted, a day needs to match only one of them.
 	v_either_day boolean := v_fields[3] !~ E'^\\*' and v_fields[5] !~ E'^\\*';
+	v_from timestamp;
+	v_until timestamp;
 	v_day date;
 	v_last date;
 	v_by_date boolean;
 	v_by_weekday boolean;
+	v_found record;
 	v_tick timestamptz;
 begin
 	if (v_after >= '0001-01-01 UTC' and v_after < '9900-01-01 UTC') is not true then
@@ -54,9 +57,12 @@ begin
 		'{january,february,march,april,may,june,july,august,september,october,november,december}');
 	v_weekdays := pgqueue._cron_field('day of week', v_fields[5], 0, 7, '{sunday,monday,tuesday,wednesday,thursday,friday,saturday}');
 
-	v_day := (v_after at time zone v_zone)::date;
+	-- Search the wall-clock times from v_from to v_until. Near a change of the clocks, their ticks can be out of order, also across
+	-- midnight, so the search begins earlier and continues past the first tick that it finds.
+	v_from := (v_after at time zone v_zone) - pgqueue._clock_shift(v_zone, v_after);
+	v_day := v_from::date;
 	v_last := v_day + 15000; -- search 41 years; the rarest date (29 February on a given weekday) recurs within 40 years
-	while v_tick is null loop
+	while v_until is null or v_day < v_until loop
 		v_by_date := extract(day from v_day) = any (v_days) or v_days[1] = -1 and extract(day from v_day + 1) = 1;
 		v_by_weekday := extract(dow from v_day) = any (v_weekdays) or extract(isodow from v_day) = any (v_weekdays)
 			or v_weekdays[1] < 0 and -extract(isodow from v_day) = any (v_weekdays) and extract(day from v_day + 7) <= 7;
@@ -66,7 +72,9 @@ begin
 			v_day := (date_trunc('month', v_day::timestamp) + interval '1 month')::date;
 			continue;
 		elsif v_by_date and v_by_weekday or v_either_day and (v_by_date or v_by_weekday) then
-			v_tick := pgqueue._tick_of_day(v_day, v_hours, v_minutes, v_zone, v_after, v_every_hour);
+			v_found := pgqueue._tick_of_day(v_day, v_hours, v_minutes, v_zone, v_after, v_from, v_every_hour);
+			v_tick := least(v_tick, v_found.tick);
+			v_until := least(v_until, v_found.until);
 		end if;
 		v_day := v_day + 1;
 	end loop;
