@@ -12,10 +12,14 @@ func newAdoptCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "adopt TASK",
 		Short: "Assign active keys to tasks that predate their declaration",
-		Long: `Assigns active keys, oldest task first, to pending tasks that were enqueued
-before their type was declared. If several tasks have the same key, the oldest
-gets it and the others are listed. They still run unless you discard them.
-The command is safe to repeat.`,
+		Long: `Assigns active keys to pending tasks that were enqueued before their type was
+declared. If several tasks have the same key, the oldest gets it and the others
+are listed. They still run unless you discard them. The command is safe to
+repeat.
+
+If the type is declared with LATEST, the newest task gets the key instead, and
+waits for the backoffs of the others. An older task that fails or is due later
+can still run after it, so discard the older tasks to rule that out.`,
 		Example: `  pgqueue adopt send_invoice`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
