@@ -22,6 +22,11 @@ var batchHandlers = []Mutation{
 // keyRaces lists mutations that make a batch, or another call on its keys, combine facts from different moments.
 var keyRaces = []Mutation{
 	{
+		Name:  "batch that overlooks a key's row that was deleted after its snapshot",
+		Edits: []Edit{{"_batch", "where i.answered is null", "where false"}},
+		Tests: "TestB1_B3_Same",
+	},
+	{
 		Name: "batch that links a window to the holder from before its wait",
 		Edits: []Edit{
 			{"_take_batch_keys", "v_links bytea[];", "v_links bytea[]; v_early pgqueue._key_state[];"},

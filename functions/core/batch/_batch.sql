@@ -124,6 +124,17 @@ begin
 			else
 				select d.receipts, d.linkable into v_receipts, v_linkable
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_error_receipts) d;
+				if v_fixed_snapshot then
+					-- A request that is no duplicate may still have a key with a row in the snapshot, because the holder has ended or
+					-- expired. Only _enqueue notices if that row has been deleted since, so pass every request to it, as above.
+					v_may_create := v_may_create and not exists (
+						select from (select unnest(v_lock_keys), (unnest(v_receipts)).ordinal) i (key, answered)
+						cross join lateral (
+							select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between i.key and i.key
+							order by l.key desc limit 1
+						) l
+						where i.answered is null);
+				end if;
 				select k.* into v_receipts, v_creates, v_busy, v_now, v_with_window, v_with_key
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_linkable, v_may_create,
 					v_skip_busy, v_sequenced) k;
