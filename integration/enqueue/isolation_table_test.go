@@ -33,6 +33,10 @@ var isolationStates = []struct{ state, meaning string }{
 	{"pruned after", "Finished holder pruned after the snapshot"},
 	{"key taken after", "First taken after the snapshot"},
 	{"moved on", "Taken from a finished holder after the snapshot"},
+	{"stale, retried after", "Stale, and its holder retried after the snapshot"},
+	{"stale, pruned after", "Stale, and its holder pruned after the snapshot"},
+	{"stale, moved on", "Stale, and taken after the snapshot"},
+	{"stale, released after", "Stale, and deleted by `release_stale` after the snapshot"},
 }
 
 var isolationTable = []isolationCell{
@@ -71,24 +75,40 @@ var isolationTable = []isolationCell{
 	{"settled after", Serializable, "race", "holder_changed"},
 
 	{"retried after", ReadCommitted, "REUSED", ""},
-	{"retried after", RepeatableRead, "race", "holder_changed"},
-	{"retried after", Serializable, "race", "holder_changed"},
+	{"retried after", RepeatableRead, "race", "key_taken"},
+	{"retried after", Serializable, "race", "key_taken"},
 
 	{"pruned before", ReadCommitted, "CREATED", ""},
 	{"pruned before", RepeatableRead, "CREATED", ""},
 	{"pruned before", Serializable, "CREATED", ""},
 
 	{"pruned after", ReadCommitted, "CREATED", ""},
-	{"pruned after", RepeatableRead, "race", "holder_changed"},
-	{"pruned after", Serializable, "race", "holder_changed"},
+	{"pruned after", RepeatableRead, "CREATED", ""},
+	{"pruned after", Serializable, "CREATED", ""},
 
 	{"key taken after", ReadCommitted, "REUSED", ""},
 	{"key taken after", RepeatableRead, "race", "key_taken"},
 	{"key taken after", Serializable, "race", "key_taken"},
 
 	{"moved on", ReadCommitted, "REUSED", ""},
-	{"moved on", RepeatableRead, "race", "holder_changed"},
-	{"moved on", Serializable, "race", "holder_changed"},
+	{"moved on", RepeatableRead, "race", "key_taken"},
+	{"moved on", Serializable, "race", "key_taken"},
+
+	{"stale, retried after", ReadCommitted, "REUSED", ""},
+	{"stale, retried after", RepeatableRead, "race", "holder_changed"},
+	{"stale, retried after", Serializable, "race", "holder_changed"},
+
+	{"stale, pruned after", ReadCommitted, "CREATED", ""},
+	{"stale, pruned after", RepeatableRead, "race", "holder_changed"},
+	{"stale, pruned after", Serializable, "race", "holder_changed"},
+
+	{"stale, moved on", ReadCommitted, "REUSED", ""},
+	{"stale, moved on", RepeatableRead, "race", "holder_changed"},
+	{"stale, moved on", Serializable, "race", "holder_changed"},
+
+	{"stale, released after", ReadCommitted, "CREATED", ""},
+	{"stale, released after", RepeatableRead, "race", "holder_changed"},
+	{"stale, released after", Serializable, "race", "holder_changed"},
 }
 
 // windowIsolationTable is like isolationTable, but for requests that have only a window key (I8).

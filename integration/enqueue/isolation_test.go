@@ -36,8 +36,35 @@ type situation struct {
 
 func (s *isolationEnv) createHolder() { s.holder = s.Create(s.t, s.request) }
 
-func (s *isolationEnv) settleHolder() {
-	s.LeaveStale(s.t, func() { s.Settle(s.t, s.holder, gen.TaskStatusFailed) })
+func (s *isolationEnv) settleHolder() { s.Settle(s.t, s.holder, gen.TaskStatusFailed) }
+
+func (s *isolationEnv) settleHolderLeavingKey() { s.LeaveStale(s.t, s.settleHolder) }
+
+func (s *isolationEnv) retryHolder() { s.Retry(s.t, s.Pool, s.holder) }
+
+func (s *isolationEnv) deleteHolder() {
+	Exec(s.t, s.Pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
+}
+
+// createHeir makes s.holder a pending task that has inherited the key, while the key's row still names a finished task.
+func (s *isolationEnv) createHeir() {
+	finishedHolder(s)
+	newer := s.Create(s.t, s.request)
+	s.retryHolder()
+	s.LeaveStale(s.t, func() { s.Discard(s.t, s.Pool, newer) })
+}
+
+func (s *isolationEnv) createExpiredHolder() {
+	request := s.request
+	request.ExpiresAfter = new(time.Minute)
+	s.holder = s.Create(s.t, request)
+	s.clock.Forward(s.t, time.Hour)
+}
+
+func (s *isolationEnv) releaseStale() {
+	if released := Value[int](s.t, s.Pool, "select pgqueue.release_stale(namespace => $1::text)", s.NS); released != 1 {
+		s.t.Fatalf("released %d keys", released)
+	}
 }
 
 func (s *isolationEnv) claimHolder(db gen.DB) gen.ClaimedTask {
@@ -63,12 +90,19 @@ func steps(all ...func(s *isolationEnv)) func(s *isolationEnv) {
 	}
 }
 
+// Both of these leave a finished holder. Its outcome deletes the key's row, as usual, or else finds it locked and leaves it stale.
+var (
+	finishedHolder = steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)
+	staleKey       = steps((*isolationEnv).createHolder, (*isolationEnv).settleHolderLeavingKey)
+)
+
 // situations sets up the states of an active key. Variants of one state are named state/variant.
 var situations = map[string]situation{
-	"none":              {},
-	"uncommitted":       {after: (*isolationEnv).otherEnqueues, ends: "commit"},
-	"rolled back":       {after: (*isolationEnv).otherEnqueues, ends: "rollback"},
-	"pending unchanged": {before: (*isolationEnv).createHolder},
+	"none":                   {},
+	"uncommitted":            {after: (*isolationEnv).otherEnqueues, ends: "commit"},
+	"rolled back":            {after: (*isolationEnv).otherEnqueues, ends: "rollback"},
+	"pending unchanged":      {before: (*isolationEnv).createHolder},
+	"pending unchanged/heir": {before: (*isolationEnv).createHeir},
 	"pending being written/claimed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		Exec(s.t, s.other, "begin")
 		s.claimHolder(s.other)
@@ -84,35 +118,42 @@ var situations = map[string]situation{
 		Exec(s.t, s.other, "begin")
 		Exec(s.t, s.other, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
-	"pending changed": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.Pool) }},
-	"settled before":  {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder)},
+	"pending changed":      {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.Pool) }},
+	"settled before":       {before: finishedHolder},
+	"settled before/stale": {before: staleKey},
 	"settled before/successful": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
 		s.Settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	})},
-	"settled after": {before: (*isolationEnv).createHolder, after: (*isolationEnv).settleHolder},
+	"settled after":       {before: (*isolationEnv).createHolder, after: (*isolationEnv).settleHolder},
+	"settled after/stale": {before: (*isolationEnv).createHolder, after: (*isolationEnv).settleHolderLeavingKey},
 	"settled after/successful": {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) {
 		s.Settle(s.t, s.holder, gen.TaskStatusSuccessful)
 	}},
-	"retried after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) { s.Retry(s.t, s.Pool, s.holder) }},
-	"retried after/by hand": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
+	"settled after/and pruned":       {before: (*isolationEnv).createHolder, after: steps((*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
+	"settled after/stale and pruned": {before: (*isolationEnv).createHolder, after: steps((*isolationEnv).settleHolderLeavingKey, (*isolationEnv).pruneAll)},
+	"settled after/heir":             {before: (*isolationEnv).createHeir, after: steps((*isolationEnv).settleHolder, (*isolationEnv).releaseStale)},
+	"settled after/expired":          {before: (*isolationEnv).createExpiredHolder, after: func(s *isolationEnv) { s.Discard(s.t, s.Pool, s.holder) }},
+	"retried after":                  {before: finishedHolder, after: (*isolationEnv).retryHolder},
+	"pruned before":                  {before: steps(finishedHolder, (*isolationEnv).pruneAll)},
+	"pruned before/stale":            {before: steps(staleKey, (*isolationEnv).pruneAll)},
+	"pruned before/its key left":     {before: steps((*isolationEnv).createHolder, (*isolationEnv).deleteHolder)},
+	"pruned after":                   {before: finishedHolder, after: (*isolationEnv).pruneAll},
+	"key taken after":                {after: (*isolationEnv).createHolder},
+	"moved on":                       {before: finishedHolder, after: (*isolationEnv).createHolder},
+
+	"stale, retried after": {before: staleKey, after: (*isolationEnv).retryHolder},
+	"stale, retried after/by hand": {before: staleKey, after: func(s *isolationEnv) {
 		Exec(s.t, s.Pool, `update pgqueue.task set status = 'READY', claimable = true, finished_at = null,
 			max_attempts = attempt + 1 where id = $1::uuid`, s.holder.String())
 	}},
-	"pruned before": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
-	"pruned before/its key left": {before: steps((*isolationEnv).createHolder, func(s *isolationEnv) {
-		Exec(s.t, s.Pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
-	})},
-	"pruned after": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).pruneAll},
-	"pruned after/its key left": {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: func(s *isolationEnv) {
-		Exec(s.t, s.Pool, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
-	}},
-	"pruned after/pending in the snapshot": {before: (*isolationEnv).createHolder, after: steps((*isolationEnv).settleHolder, (*isolationEnv).pruneAll)},
-	"key taken after":                      {after: (*isolationEnv).createHolder},
-	"moved on":                             {before: steps((*isolationEnv).createHolder, (*isolationEnv).settleHolder), after: (*isolationEnv).createHolder},
+	"stale, pruned after":              {before: staleKey, after: (*isolationEnv).pruneAll},
+	"stale, pruned after/its key left": {before: staleKey, after: (*isolationEnv).deleteHolder},
+	"stale, moved on":                  {before: staleKey, after: (*isolationEnv).createHolder},
+	"stale, released after":            {before: staleKey, after: (*isolationEnv).releaseStale},
 }
 
-// I1, I2, I3, I5, I6, Case02, Case03: an enqueue has the expected result in every cell of isolationTable. Each cell is tested with
-// enqueue_unique, which raises errors, and with try_enqueue_unique, which returns them.
+// I1, I2, I3, I5, I6, B3, Case02, Case03: an enqueue has the expected result in every cell of isolationTable. Each cell is tested with
+// enqueue_unique, which raises errors, and with try_enqueue_unique and a batch, which return them.
 func TestIsolation(t *testing.T) {
 	slow.Test(t)
 	NotOnCitus(t, "it calls functions in a query over the tables")
@@ -140,7 +181,7 @@ func runIsolation(t *testing.T, e *Env, clock Clock, table []isolationCell, all 
 			}
 			found = true
 			t.Run(cell.level+"/"+name, func(t *testing.T) {
-				for _, form := range []string{"enqueue_unique", "try_enqueue_unique"} {
+				for _, form := range []string{"enqueue_unique", "try_enqueue_unique", "enqueue_many"} {
 					s := &isolationEnv{Env: e.NewNamespace(), t: t, clock: clock, ours: ours[cell.level], other: other}
 					s.request = make(s.Env)
 					s.play(cell, situation, form)
@@ -220,17 +261,25 @@ func (s *isolationEnv) match() gen.DuplicateMatch {
 	return gen.DuplicateMatchActive
 }
 
-// call enqueues s.request with the SQL function that form names: enqueue_unique or try_enqueue_unique. If situation.ends is set, call waits
-// until the enqueue blocks, and then runs that statement on s.other.
+// call enqueues s.request with the SQL function that form names. If situation.ends is set, call waits until the enqueue blocks, and then
+// runs that statement on s.other.
 func (s *isolationEnv) call(situation situation, form string) EnqueueResult {
 	s.t.Helper()
 	done := make(chan EnqueueResult, 1)
 	go func() {
 		var a EnqueueResult
-		if form == "enqueue_unique" {
+		switch form {
+		case "enqueue_unique":
 			a.Receipt, a.Err = gen.EnqueueUnique(s.t.Context(), s.ours, s.request)
-		} else {
+		case "try_enqueue_unique":
 			a.Receipt, a.Err = gen.TryEnqueueUnique(s.t.Context(), s.ours, gen.TryEnqueueUniqueParams(s.request))
+		default:
+			batch := s.Batch([]BatchItem{{Request: s.request, Unique: true}})
+			batch.ContinueOnConflict = new(true)
+			var receipts []gen.Receipt
+			if receipts, a.Err = gen.EnqueueMany(s.t.Context(), s.ours, batch); a.Err == nil {
+				a.Receipt = receipts[0]
+			}
 		}
 		done <- a
 	}()
