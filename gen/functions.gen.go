@@ -2375,9 +2375,11 @@ type AdoptPendingParams struct {
 // AdoptPending calls pgqueue.adopt_pending.
 //
 // Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest
-// gets it. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no
-// key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here
-// until maintenance has discarded it. namespace: default 'default'.
+// gets it. If the type is declared with LATEST, the newest gets it, and waits for the backoffs of the others. Those still run,
+// and can run last if they fail or are due later, so discard them to rule that out. Returns one row per task, showing that it
+// was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are
+// skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace:
+// default 'default'.
 //
 // Errors: 22023 the type has no active_key_selector or active_key_template.
 func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption, error) {

@@ -441,6 +441,21 @@ var All = append([]Mutation{
 		Tests: "TestT9_",
 	},
 	{
+		Name:  "oldest task adopted under LATEST",
+		Edits: []Edit{{"adopt_pending", "v_lock_keys, v_newest)", "v_lock_keys, null)"}},
+		Tests: "TestD6_F3_",
+	},
+	{
+		Name:  "adopted task that passes an older one in backoff",
+		Edits: []Edit{{"adopt_pending", "if v_not_before is not null then", "if false then"}},
+		Tests: "TestD6_F3_",
+	},
+	{
+		Name:  "adopted task postponed past its expiry",
+		Edits: []Edit{{"adopt_pending", "and not pgqueue._past_expiry(t.expires_at, i.not_before)", ""}},
+		Tests: "TestD6_AdoptedTaskStaysDue",
+	},
+	{
 		Name:  "follower that does not wait",
 		Edits: []Edit{{"_on_inserting", "pgqueue._task_wait(p_follows)", "null"}},
 		Tests: "TestF2_",
