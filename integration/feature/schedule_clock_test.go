@@ -134,7 +134,8 @@ func (c clockChange) compare(t *testing.T, e *Env, r *rand.Rand, cron string) {
 	}
 }
 
-// T8, T9: next_tick agrees with Go's package time for random expressions, under every rule by which a zone of the server changes its clocks.
+// T8, T9: next_tick agrees with Go's package time for random expressions, under every rule by which a zone of the server changes its
+// clocks.
 func TestT9_ClockChanges(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
