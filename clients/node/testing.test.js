@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { pool, rows, withWorker } from './fixture.js';
-import { awaitResult, enqueue, NoKey, sendSignal, TestTask } from './worker/index.js';
+import { pool, rows, until, withWorker } from './fixture.js';
+import { awaitResult, enqueue, NoKey, RetryAfter, sendSignal, Snooze, TestTask } from './worker/index.js';
 
 const parts = (steps, ...payloads) =>
   steps.spawn(
@@ -52,6 +52,13 @@ const cases = {
     await steps.sleep('nap', 0.2);
     return error;
   }, 'InvalidArgumentError'],
+  past: [async ({ steps }) => {
+    await steps.sleep('nap', -0.2);
+    const children = await parts(steps, null);
+    return [await children.awaitAll(-Infinity).catch(describe), await steps.awaitSignal('no', -1e10).catch(describe)];
+  }, ['ChildTimeout,READY', 'SignalTimeout']],
+  sleepOfNaN: [({ steps }) => steps.sleep('nap', NaN), 'FAILED'],
+  childInThePast: [({ steps }) => steps.spawn('late', [{ taskName: 'child', delay: -1 }]).catch(describe), 'InvalidArgumentError'],
   signals: [
     async ({ steps }) => String((await steps.awaitAnySignal('any', 3600, ['no', 'go'])).value),
     '9007199254740993',
@@ -97,6 +104,24 @@ test('TestTask agrees with the database', async () => {
     const steps = (await rows("select name from pgqueue.list_steps($1) where name <> 'go'", taskId)).flat().sort();
     assert.deepEqual([name, result], [name, want]);
     assert.deepEqual([name, await inMemory(handler)], [name, [want, steps]]);
+  })));
+});
+
+test('the delays of Snooze and RetryAfter', async () => {
+  // Each has the seconds that the handler gives, and those that the task waits. If they are invalid, it waits for its backoff.
+  const delays = [[-0.2, 0], [-Infinity, 0], [1e30, 3650 * 86400], [NaN], [undefined], [Infinity]];
+  const all = [Snooze, RetryAfter].flatMap((Kind) => delays.map(([given, delay]) => ({ Kind, given, delay })));
+  const run = ({ payload, leaseNumber }) => (leaseNumber === 1 ? Promise.reject(new all[payload].Kind(all[payload].given)) : 'again');
+  await withWorker({}, { run }, () => Promise.all(all.map(async ({ Kind, given, delay }, i) => {
+    let message = Kind === Snooze ? undefined : 'no reason given';
+    if (delay === undefined) message = `the delay is ${Number(given)}, it must be a finite number of seconds`;
+    const tested = await new TestTask(run, i).run();
+    assert.deepEqual([Kind, given, tested.delay, tested.error?.message], [Kind, given, delay, message]);
+
+    const { taskId } = await enqueue(pool, 'run', i, { backoff: 0.001 });
+    await until(`${delay ? "run_after > now() + interval '3649 days'" : "status = 'SUCCESSFUL'"} from pgqueue.task_view where id = $1`, taskId);
+    const errors = await rows('select error from pgqueue.list_attempts($1) where error is not null', taskId);
+    assert.deepEqual([Kind, given, errors[0]?.[0]], [Kind, given, message]);
   })));
 });
 

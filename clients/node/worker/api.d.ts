@@ -414,11 +414,11 @@ export function sendSignal(db: Queryable, name: string, value: unknown, target: 
 
 /** Throw it to end the task without retries. */
 export class Discard extends Error {}
-/** Throw it to run the task later without using an attempt. */
+/** Throw it to run the task later without using an attempt. A negative delay counts as zero. NaN or Infinity fails the attempt. */
 export class Snooze extends Error {
   constructor(seconds: number);
 }
-/** Throw it to fail the attempt, with this delay instead of the task's backoff. */
+/** Throw it to fail the attempt, with this delay instead of the task's backoff. A negative delay counts as zero. */
 export class RetryAfter extends Error {
   constructor(seconds: number, message?: string, options?: { cause?: unknown });
 }

@@ -8,13 +8,34 @@ class NamedError extends Error {
   set name(value) { Object.defineProperty(this, 'name', { value, writable: true, enumerable: true, configurable: true }); }
 }
 
+const LONGEST_DELAY = 3650 * 86400; // seconds; the database shortens a longer delay to this
+
+/**
+ * A negative delay counts as zero, because the time that a handler waits for may just have passed.
+ * @param {number} seconds checkDelay reports NaN and Infinity
+ */
+function asDelay(seconds) {
+  const delay = Math.max(seconds, 0);
+  return Number.isFinite(delay) ? interval(Math.min(delay, LONGEST_DELAY)) : String(delay);
+}
+
+/**
+ * Returns what a handler has thrown, or an error in its place if it has no valid delay. The constructors do not throw that error, because
+ * an application may catch its own Snooze or RetryAfter and never use the delay.
+ * @param {unknown} thrown
+ */
+export function checkDelay(thrown) {
+  if (!(thrown instanceof Snooze || thrown instanceof RetryAfter) || !['NaN', 'Infinity'].includes(thrown.delay)) return thrown;
+  return new InvalidArgumentError(`the delay is ${thrown.delay}, it must be a finite number of seconds`, { cause: thrown });
+}
+
 export class Discard extends NamedError {}
 
 export class Snooze extends NamedError {
   /** @param {number} seconds */
   constructor(seconds) {
     super('snoozed');
-    this.delay = interval(seconds);
+    this.delay = asDelay(seconds);
   }
 }
 
@@ -22,7 +43,7 @@ export class RetryAfter extends NamedError {
   /** @param {number} seconds @param {ErrorOptions} [options] */
   constructor(seconds, message = 'no reason given', options) {
     super(message, options);
-    this.delay = interval(Math.max(seconds, 0));
+    this.delay = asDelay(seconds);
   }
 }
 

@@ -77,8 +77,11 @@ export class MemoryStore {
       return { signal, ...this.#wait(name, timeout, Boolean(signal), { kind: 'SIGNAL', json, signals: signal ? [signal] : signals }) };
     },
     spawn_children: ({ name, items }) => {
+      /** @type {any[]} */
+      const requests = decode(items);
+      if (requests.some(({ delay }) => parseFloat(delay) < 0)) throw new InvalidArgumentError('the delay of a child must not be negative');
       /** @type {Child[]} */
-      const children = decode(items).map((/** @type {any} */ item) => (
+      const children = requests.map((item) => (
         { id: randomUUID(), taskName: item.task_name, payload: item.payload ?? null, status: 'READY', order: 0 }));
       const ids = children.map(({ id }) => id);
       this.spawned.set(name, children);

@@ -2,8 +2,10 @@
 
 import asyncio
 import json
+import math
 import unittest
 from contextlib import closing, suppress
+from datetime import timedelta
 
 import worker as pgqueue
 from fixtures import Queue
@@ -49,6 +51,49 @@ class Workflows:
         task.send_signal("paid", (1,))
         self.assertEqual(task.run(), Run("SUCCESSFUL", [1, ["no", 2**70], [1]]))
         self.assertEqual(len(calls), 1)
+
+    def raising(self, kind, delay, **options):
+        def handler(_):
+            raise kind(delay)
+
+        return self.task(handler, **options)
+
+    def test_a_delay_out_of_range_is_shortened(self):
+        for delay, want in (-0.2, 0), (timedelta(seconds=-1), 0), (-math.inf, 0), (1e30, 3650 * 86400):
+            with self.subTest(delay):
+                self.assertEqual(self.raising(pgqueue.Snooze, delay, max_attempts=1).run(), Run("READY"))
+                for kind in pgqueue.Snooze, pgqueue.RetryAfter:
+                    self.assertEqual(kind(delay).delay, f"{want}.000 s")
+                run = self.raising(pgqueue.RetryAfter, delay, max_attempts=1).run()
+                self.assertIsInstance(run.error, pgqueue.RetryAfter)
+
+    def test_a_delay_that_is_not_finite_fails_the_attempt(self):
+        for delay in math.nan, math.inf:
+            tasks = [
+                lambda d: self.raising(pgqueue.Snooze, d, max_attempts=1),
+                lambda d: self.raising(pgqueue.RetryAfter, d, max_attempts=1),
+                lambda d: self.task(lambda task: task.steps.sleep("nap", d), max_attempts=1),
+            ]
+            for i, task in enumerate(tasks):
+                with self.subTest(delay=delay, task=i):
+                    run = task(delay).run()
+                    self.assertEqual(run.status, "FAILED")
+                    self.assertRegex(str(run.error), f"is {delay}, it must be a timedelta or a")
+
+    def test_a_wait_in_the_past_is_over(self):
+        def handler(task):
+            task.steps.sleep("nap", -0.2)
+            task.steps.sleep("long ago", timedelta.min)
+            with suppress(SignalTimeout):
+                task.steps.await_signal("go", -math.inf)
+            with suppress(ChildTimeout):
+                task.steps.spawn("parts", PARTS).await_all(-1)
+            with suppress(pgqueue.InvalidArgumentError):
+                task.steps.spawn("late", [Request("part", delay=-1)])
+                return "spawned"
+            return "rejected"
+
+        self.assertEqual(self.task(handler).run(), Run("SUCCESSFUL", "rejected"))
 
     def test_a_step_beside_a_suspension_is_saved(self):
         calls = []

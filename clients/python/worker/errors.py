@@ -1,6 +1,7 @@
 """Exceptions: the outcomes that handlers raise, the reasons to stop, and rejected calls."""
 
 import json
+import math
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -9,25 +10,35 @@ from .times import Duration, interval, to_seconds
 if TYPE_CHECKING:
     from .child import Child
 
+LONGEST_DELAY = 3650 * 86400  # seconds; the database shortens a longer delay to this
+
+
+def as_delay(duration: Duration) -> str:
+    """A negative delay counts as zero, because the time that a handler waits for may just have passed."""
+    seconds = to_seconds(duration)
+    if not seconds < math.inf:
+        raise InvalidArgumentError(f"the delay is {seconds}, it must be a timedelta or a finite number of seconds")
+    return interval(min(max(seconds, 0), LONGEST_DELAY))
+
 
 class Discard(Exception):
     """Raise it to end the task without retries."""
 
 
 class Snooze(Exception):
-    """Raise it to run the task later without using an attempt."""
+    """Raise it to run the task later without using an attempt. A negative delay counts as zero."""
 
     def __init__(self, seconds: Duration) -> None:
         super().__init__(seconds)
-        self.delay = interval(seconds)
+        self.delay = as_delay(seconds)
 
 
 class RetryAfter(Exception):
-    """Raise it to fail the attempt, with this delay instead of the task's backoff."""
+    """Raise it to fail the attempt, with this delay instead of the task's backoff. A negative one counts as zero."""
 
     def __init__(self, seconds: Duration, message: str = "no reason given") -> None:
         super().__init__(message)
-        self.delay = interval(max(to_seconds(seconds), 0))
+        self.delay = as_delay(seconds)
 
 
 class SignalTimeout(Exception):

@@ -156,7 +156,10 @@ class MemoryStore:
     _await_any_signal = _await_signal
 
     def _spawn_children(self, name: str, items: str) -> Row:
-        self.children[name] = [SpawnedChild(i.pop("task_name"), i.pop("payload", None), i) for i in loads(items)]
+        children = [SpawnedChild(i.pop("task_name"), i.pop("payload", None), i) for i in loads(items)]
+        if any(child.options.get("delay", "").startswith("-") for child in children):
+            raise InvalidArgumentError("the delay of a child must not be negative")
+        self.children[name] = children
         self.steps[name] = {"kind": "CHILDREN", "state": "DONE", "result": [c.id for c in self.children[name]]}
         return Row(ids=dumps(self.steps[name]["result"]), warnings="[]")
 

@@ -7,6 +7,7 @@ import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 from uuid import UUID, uuid5
 
@@ -213,9 +214,10 @@ class Steps:
             self._failed_waits[name] = error
 
     def _length(self, argument: str, length: Duration) -> str:
+        if isinstance(length, int | float | timedelta) and to_seconds(length) < 0:
+            length = 0
         with self._halting():
-            text = as_interval(argument, length)
-        return text if to_seconds(length) > 0 else "0"
+            return as_interval(argument, length)
 
     def _suspend_until(self, function: str, args: dict[str, object]) -> Any:
         with self._halting():
