@@ -147,8 +147,8 @@ func wantRestored(t *testing.T, s testDB) {
 	wantSameDump(t, "the schema after the restore", restored.dump(t, "--schema-only"), s.dump(t, "--schema-only"))
 }
 
-// If pgqueue is installed as an extension, Migrate and the install and upgrade scripts fail. Dropping the extension leaves nothing behind.
-// Conversely, the extension cannot be created over a schema that Migrate installed.
+// If pgqueue is installed as an extension, the install and upgrade scripts fail, and so does Migrate if the extension is older. Dropping
+// the extension leaves nothing behind. Conversely, the extension cannot be created over a schema that Migrate installed.
 func TestExtensionExcludesOtherInstallMethods(t *testing.T) {
 	slow.Long(t)
 	loaded, err := load()
@@ -161,8 +161,8 @@ func TestExtensionExcludesOtherInstallMethods(t *testing.T) {
 	conn := s.connect(t)
 	execute(t, conn, "create extension pgqueue")
 	const want = "alter extension pgqueue update"
-	if err := Migrate(t.Context(), conn); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("Migrate: %v, want %q", err, want)
+	if _, _, err := migrateVersions(t.Context(), conn, nextRelease(t, loaded), nil); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Migrate of the next release: %v, want %q", err, want)
 	}
 	for name, script := range map[string]string{"install": must(t)(Script()), "upgrade": must(t)(UpgradeScript(1))} {
 		if _, err := conn.Exec(t.Context(), script); err == nil || !strings.Contains(fmt.Sprint(err, hint(err)), want) {
@@ -177,6 +177,38 @@ func TestExtensionExcludesOtherInstallMethods(t *testing.T) {
 	}
 	if _, err := conn.Exec(t.Context(), "create extension pgqueue"); err == nil || !strings.Contains(hint(err), "keep using pgqueue migrate") {
 		t.Errorf("create extension over an installation: %v, %s", err, hint(err))
+	}
+}
+
+// Migrate succeeds on an extension that needs no upgrade, and creates or drops none of its objects.
+func TestMigrateAcceptsCurrentExtension(t *testing.T) {
+	slow.Long(t)
+	loaded, s := mustLoad(t), newDatabase(t)
+	s.writeExtensionFiles(t, loaded, nil)
+	conn := s.connect(t)
+	execute(t, conn, "create extension pgqueue")
+	const functions = "select md5(string_agg(p.oid || p.prosrc, '' order by p.oid)) from pg_proc p where p.pronamespace = 'pgqueue'::regnamespace"
+	for _, step := range []struct {
+		change, note string
+		program      []migration
+	}{
+		{"select", "", loaded},
+		{"select", "", loaded[:len(loaded)-1]},
+		{"create function pgqueue._retired_1() returns int return 1; alter extension pgqueue add function pgqueue._retired_1", "", loaded},
+		{"update pgqueue.schema_migration set version = 44", "rows copied from schema 44", loaded},
+		{"alter extension pgqueue drop function pgqueue.cron_warning; drop function pgqueue.cron_warning", "as an extension", loaded},
+	} {
+		execute(t, conn, step.change)
+		var unchanged, notes string
+		if err := conn.QueryRow(t.Context(), functions).Scan(&unchanged); err != nil {
+			t.Fatal(err)
+		}
+		before, after, err := migrateVersions(t.Context(), conn, step.program, func(text string) { notes += text })
+		if err != nil || before != len(loaded) || after != before || !strings.Contains(notes, step.note) || step.note == "" && notes != "" {
+			t.Errorf("after %s: versions %d and %d, notes %q, error %v", step.change, before, after, notes, err)
+		}
+		wantResult(t, conn, functions, unchanged)
+		wantResult(t, conn, "select version from "+VersionTable, fmt.Sprint(len(loaded)))
 	}
 }
 

@@ -20,13 +20,17 @@ type migrator struct {
 
 // migrateVersions brings the schema to the last version in loaded, and returns its versions before and after.
 func migrateVersions(ctx context.Context, conn *pgx.Conn, loaded []migration, notify func(text string)) (before, after int, err error) {
-	if err := checkServer(ctx, conn); err != nil {
+	s, err := checkServer(ctx, conn)
+	if err != nil {
 		return 0, 0, err
 	}
 	m, newest := migrator{conn: conn, loaded: loaded, notify: orLog(ctx, notify)}, len(loaded)
 	found, err := m.readState(ctx)
 	if err != nil {
 		return 0, 0, err
+	}
+	if s.extension && found.version < newest {
+		return 0, 0, errors.New(`pgqueue is installed in this database as an extension: upgrade it with "alter extension pgqueue update"`)
 	}
 	before = found.version
 	if found.version == newest {

@@ -101,7 +101,7 @@ func Version() (int, error) {
 
 // Migrate installs the schema or upgrades it to [Version]. It is idempotent and safe to run concurrently. A newer schema is left unchanged,
 // and ErrSchemaTooNew is returned if that schema is incompatible. If a schema of that version lacks functions, its owner installs them
-// again. Other roles only get a message.
+// again. Other roles only get a message. If pgqueue is installed as an extension, Migrate cannot upgrade it, and fails if it is older.
 //
 // Migrate requires PostgreSQL 14 or newer and UTF8 encoding. The settings of conn are left unchanged. If conn goes through a connection
 // pooler, Migrate opens a second connection with the same configuration while it changes the schema.
@@ -138,16 +138,15 @@ type server struct {
 	extension         bool // pgqueue is installed as an extension
 }
 
-func checkServer(ctx context.Context, conn *pgx.Conn) error {
-	var s server
-	err := conn.QueryRow(ctx, `select pg_catalog.current_setting('server_version_num')::pg_catalog.int4, pg_catalog.current_setting('server_version'),
+func checkServer(ctx context.Context, conn *pgx.Conn) (s server, err error) {
+	err = conn.QueryRow(ctx, `select pg_catalog.current_setting('server_version_num')::pg_catalog.int4, pg_catalog.current_setting('server_version'),
 		pg_catalog.current_setting('server_encoding'), pg_catalog.pg_is_in_recovery(),
 		exists (select from pg_catalog.pg_extension e where e.extname operator(pg_catalog.=) 'pgqueue')`).
 		Scan(&s.number, &s.version, &s.encoding, &s.standby, &s.extension)
 	if err != nil {
-		return fmt.Errorf("check the server: %w", err)
+		return s, fmt.Errorf("check the server: %w", err)
 	}
-	return s.check()
+	return s, s.check()
 }
 
 func (s server) check() error {
@@ -158,8 +157,6 @@ func (s server) check() error {
 		return fmt.Errorf("the database's encoding is %s; pgqueue needs UTF8", s.encoding)
 	case s.standby:
 		return errors.New("the server is a standby in recovery; migrate its primary")
-	case s.extension:
-		return errors.New("pgqueue is installed in this database as an extension: upgrade it with \"alter extension pgqueue update\"")
 	}
 	return nil
 }

@@ -25,7 +25,8 @@ type state struct {
 	readable          bool
 	// unfinished holds the functions of the pending steps from after/.
 	unfinished []string
-	// retired is set if objects that an upgrade has replaced have yet to be dropped.
+	// retired is set if objects that an upgrade has replaced have yet to be dropped. It is never set for an extension, whose objects
+	// only its next update can drop.
 	retired bool
 }
 

@@ -16,6 +16,8 @@ import (
 
 const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 
+const isExtension = "select exists (select from pg_catalog.pg_extension e where e.extname = 'pgqueue')" //sql:connection
+
 // disablePreparedStatements disables named prepared statements. Behind a transaction pooler, they would remain in a server session that
 // other clients use.
 func disablePreparedStatements(config *pgx.ConnConfig) {
@@ -55,7 +57,11 @@ func checkVersion(ctx context.Context, conn *pgx.Conn, version int) (pgqueue.Fin
 		f.Severity, f.Remedy = pgqueue.SeverityWarning, new("`pgqueue migrate`, as the schema's owner")
 		f.Description = fmt.Sprintf("The schema is at version %d, but lacks these functions: %s.", version, strings.Join(missing, ", "))
 	case version < own:
-		f.Severity, f.Remedy = pgqueue.SeverityWarning, new("`pgqueue migrate`")
+		remedy, err := upgradeRemedy(ctx, conn)
+		if err != nil {
+			return f, err
+		}
+		f.Severity, f.Remedy = pgqueue.SeverityWarning, &remedy
 		f.Description = fmt.Sprintf("The schema is at version %d, but this binary requires version %d.", version, own)
 	case version > own:
 		f.Description = fmt.Sprintf("The schema is at version %d, newer than this binary's (%d).", version, own)
@@ -63,6 +69,18 @@ func checkVersion(ctx context.Context, conn *pgx.Conn, version int) (pgqueue.Fin
 		f.Description = fmt.Sprintf("This binary and the database both use schema version %d.", version)
 	}
 	return f, nil
+}
+
+// upgradeRemedy says how to upgrade the schema, which depends on how it was installed. The older schema has no function that could tell.
+func upgradeRemedy(ctx context.Context, conn *pgx.Conn) (string, error) {
+	var extension bool
+	if err := conn.QueryRow(ctx, isExtension).Scan(&extension); err != nil {
+		return "", err
+	}
+	if extension {
+		return "Install the new files of the extension on the server. Run `alter extension pgqueue update`, then `select pgqueue.renew_grants()`", nil
+	}
+	return "`pgqueue migrate`", nil
 }
 
 // checkConnection returns findings on the round-trip time, the server's clock offset and any pooler. It uses the fastest of several

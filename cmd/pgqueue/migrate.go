@@ -16,7 +16,7 @@ func newMigrateCommand(a *app) *cobra.Command {
 		Long: `Installs the pgqueue schema or upgrades it to this binary's version. It is safe
 to repeat, to rerun after an interruption and to run from several machines
 concurrently. A newer schema, or one that matches no release, is left unchanged.
-If pgqueue is installed as an extension, use "alter extension pgqueue update".
+So is an extension: if it is older, use "alter extension pgqueue update".
 
 The queue can stay in use. If an open transaction blocks the migration, the
 command reports that session and retries until Ctrl-C. It lifts the role's

@@ -110,3 +110,22 @@ func TestU2_MissingFunctions(t *testing.T) {
 	WantInOutput(t, app.Run(t, "", "task", id), "mail")
 	app.Run(t, "", "doctor")
 }
+
+// doctor prescribes the upgrade that works for the way in which the schema was installed.
+func TestDoctorPrescribesUpgrade(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	server, conn := StartOwnServer(t, nil)
+	cli := CLIWithURL(CLIBinary(t), server.URL)
+	Exec(t, conn, "alter table pgqueue.schema_migration alter version set default 45; update pgqueue.schema_migration set version = 45")
+	WantInOutput(t, cli.Fails(t, 1, "", "", "doctor", "--json"), "is at version 45, but", `"remedy":"`+"`pgqueue migrate`")
+
+	// The server's directory of extensions may not be writable, so add only the catalog's row.
+	Exec(t, conn, `insert into pg_extension (oid, extname, extowner, extnamespace, extrelocatable, extversion)
+		select 9999, 'pgqueue', extowner, extnamespace, false, '45' from pg_extension where extname = 'plpgsql'`)
+	out := cli.Fails(t, 1, "", "", "doctor", "--json")
+	WantInOutput(t, out, "is at version 45, but", "`alter extension pgqueue update`", "renew_grants")
+	if strings.Contains(out, "pgqueue migrate") {
+		t.Errorf("doctor prescribes migrate for an extension:\n%s", out)
+	}
+}

@@ -75,6 +75,7 @@ where not exists (select from pg_proc p where p.pronamespace = to_regnamespace('
 {{- define "check reinstall" }}
 do $$
 begin
+{{- template "no extension" }}
 {{- template "owner" }}
 end
 $$;

@@ -86,7 +86,7 @@ alter table pgqueue.schema_migration alter column version set default {{ .Versio
 {{- define "state" -}}
 select {{ template "installed version" . }},
 	array(select p.proname::text from pg_proc p where p.pronamespace = to_regnamespace('pgqueue') and p.proname ~ '^_after_'),
-	exists ({{ template "retired" }})
+	exists ({{ template "retired" }}) and not exists (select from pg_extension e where e.extname = 'pgqueue')
 from (select max(v) from unnest($1::integer[]) v) r (v_recorded)
 {{- end }}
 

@@ -62,7 +62,9 @@ class Migrator:
 
     def run(self, found: State) -> None:
         """The caller holds the migration lock."""
-        self.commit(block(render("no extension", "owner")))
+        if found.version < newest_version():
+            self.commit(block(render("no extension")))
+        self.commit(block(render("owner")))
         if found.version == 0:
             self.commit(block(CREATE_SCHEMA))
             self.commit(render("version table"))
@@ -87,7 +89,7 @@ class Migrator:
             return
         check_complete(self._session)
         try:
-            self.commit(block(render("no extension")), render("check reinstall", start=newest_version()))
+            self.commit(render("check reinstall", start=newest_version()))
         except MigrationError as error:
             if error.code != RAISED_EXCEPTION:
                 raise
