@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -59,7 +60,9 @@ func (p plan) apply(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, begin); err != nil {
 		return err
 	}
-	return withTern(ctx, tx, func(m *migrate.Migrator) error {
+	replacements := maps.Clone(sessionStatements)
+	replacements[recordVersion] = recordVersion + " where true"
+	return withTern(ctx, tx, replacements, func(m *migrate.Migrator) error {
 		for i, text := range migrations {
 			m.AppendMigration(p.loaded[i].name, text, "")
 		}
@@ -75,7 +78,7 @@ func block(statements string) string {
 
 // createVersionTable creates VersionTable at version 0, unless it exists. tern does that as a side effect of constructing a Migrator.
 func createVersionTable(ctx context.Context, tx pgx.Tx) error {
-	return withTern(ctx, tx, func(*migrate.Migrator) error { return nil })
+	return withTern(ctx, tx, sessionStatements, func(*migrate.Migrator) error { return nil })
 }
 
 // sessionStatements maps each statement by which tern affects the caller's session to a replacement that does nothing. tern has no options
@@ -87,12 +90,15 @@ var sessionStatements = map[string]string{
 	"reset all":                     "select",
 }
 
-// withTern calls f with a Migrator that works inside tx and leaves the session unchanged. It disables each statement in sessionStatements
-// by preparing the statement's replacement, with the original SQL text as the prepared statement's name. When a query string matches the
-// name of a prepared statement, pgx runs that statement instead.
-func withTern(ctx context.Context, tx pgx.Tx, f func(m *migrate.Migrator) error) (err error) {
+// recordVersion is the statement that tern runs after each migration. The module pg-safeupdate rejects it, because it has no WHERE.
+const recordVersion = "update " + VersionTable + " set version=$1"
+
+// withTern calls f with a Migrator that works inside tx. It replaces each of tern's statements in replacements by preparing the statement's
+// replacement, with the original SQL text as the prepared statement's name. When a query string matches the name of a prepared statement,
+// pgx runs that statement instead.
+func withTern(ctx context.Context, tx pgx.Tx, replacements map[string]string, f func(m *migrate.Migrator) error) (err error) {
 	conn := tx.Conn()
-	for name, replacement := range sessionStatements {
+	for name, replacement := range replacements {
 		if _, err := conn.Prepare(ctx, name, replacement); err != nil {
 			return fmt.Errorf("prepare tern: %w", err)
 		}

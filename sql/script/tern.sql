@@ -17,6 +17,10 @@ begin
 {{- template "checks" }}
 {{- template "no extension" }}
 {{- template "owner" }}
+	if exists (select from pg_settings s where s.name = 'safeupdate.enabled' and s.setting = 'on') then
+		raise exception 'pg-safeupdate would reject the statement with which tern records its version: run "pgqueue migrate" instead'
+			using hint = 'Or have a superuser run: alter role ' || quote_ident(session_user) || ' set safeupdate.enabled = off';
+	end if;
 	if to_regclass('pgqueue.schema_migration') is null then
 		raise exception 'tern does not use pgqueue.schema_migration as its version table'
 			using hint = 'Run it in the directory of these files, or pass their tern.conf with --config.';

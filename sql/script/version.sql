@@ -52,7 +52,7 @@ begin
 		alter table pgqueue.schema_migration replica identity full;
 	end if;
 	if (select count(*) from pgqueue.schema_migration) <> 1 then
-		delete from pgqueue.schema_migration;
+		delete from pgqueue.schema_migration where true; -- pg-safeupdate requires a WHERE
 		insert into pgqueue.schema_migration (version) values ({{ .Version }});
 	end if;
 	update pgqueue.schema_migration set version = {{ .Version }} where version <> {{ .Version }};
@@ -67,7 +67,7 @@ $$;
 do $$
 begin
 	if (select count(*) from pgqueue.schema_compatibility) <> 1 then
-		delete from pgqueue.schema_compatibility;
+		delete from pgqueue.schema_compatibility where true;
 		insert into pgqueue.schema_compatibility default values;
 	end if;
 end
