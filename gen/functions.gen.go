@@ -3225,9 +3225,9 @@ type DeclareTaskParams struct {
 // and through any function. Existing tasks are not changed.
 //
 // Omitted settings are reset, unless known_settings keeps them. If that removes a key, resource_costs, max_payload_bytes,
-// timeout or expires_after, a WARNING lists the former values. A client that cannot read notices finds its text in the setting
-// pgqueue.omission_warning, until the transaction ends or declares something else. The setting is empty if there was no such
-// warning.
+// timeout or expires_after, a WARNING lists the former values. A backoff above max_backoff also gets a WARNING. A client that
+// cannot read notices finds the text of both in the setting pgqueue.omission_warning, until the transaction ends or declares
+// something else. The setting is empty if there was no such warning.
 //
 // queue, priority, max_attempts, backoff, max_backoff, timeout, lease, expires_after, window_key_only: the type's defaults; see
 // enqueue.
@@ -3694,9 +3694,10 @@ type EnqueueParams struct {
 // request returns the same task, even if it has finished or been pruned. window_key_only: if true, any request with the key of
 // an open window returns its task, instead of PQ001 or PQ002; default false, or the type's setting.
 //
-// max_attempts: default 10. backoff: the first retry delay, doubled on each retry up to max_backoff; defaults 5 seconds and 1
-// hour. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a heartbeat; default the
-// worker's lease length.
+// max_attempts: default 10. backoff: the delay before a retry, doubled for each later one; default 5 seconds. max_backoff: the
+// limit of every such delay, including the first; default 1 hour. A backoff above it gets a WARNING, which is also in the
+// receipt's error_detail. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a
+// heartbeat; default the worker's lease length.
 //
 // resource_keys: up to 16 strings of 1 to 512 bytes naming the resources the task uses, such as tenant:42. Each key has a
 // concurrency limit of 1 unless declare_scope sets another. metadata: any JSON value up to 64 KiB, stored with the task.

@@ -63,8 +63,8 @@ type Request struct {
 	ExpiresAt    time.Time
 	ExpiresAfter time.Duration
 
-	// MaxAttempts defaults to 10. Backoff is the delay before the first retry, and doubles with each retry up to MaxBackoff. They
-	// default to 5 s and 1 h. Timeout limits each attempt, and defaults to none.
+	// MaxAttempts defaults to 10. Backoff is the delay before a retry, and doubles for each later one. MaxBackoff limits every such delay,
+	// including the first. They default to 5 s and 1 h. Timeout limits each attempt, and defaults to none.
 	MaxAttempts                  int
 	Backoff, MaxBackoff, Timeout time.Duration
 	// Lease is the minimum time without a heartbeat before this task can be reclaimed from its worker. Defaults to the length of the
@@ -229,8 +229,8 @@ type TaskOptions[T any] struct {
 	Priority int
 	// MaxAttempts defaults to 10.
 	MaxAttempts int
-	// Backoff is the delay before the first retry, and defaults to 5 seconds. It doubles with each retry up to MaxBackoff, which defaults
-	// to 1 hour.
+	// Backoff is the delay before a retry, doubles for each later one, and defaults to 5 seconds. MaxBackoff limits every such delay,
+	// including the first, and defaults to 1 hour. A Backoff above it gets a warning.
 	Backoff, MaxBackoff time.Duration
 	// Timeout limits each attempt by cancelling its context. Defaults to none.
 	Timeout time.Duration

@@ -1,6 +1,7 @@
 package pgqueue
 
-// This file logs what a declaration has removed by omitting it. See "Releases" in functions/README.md.
+// This file logs the warnings of a declaration that has taken effect, such as what it has removed by omitting it. See "Releases" in
+// functions/README.md.
 
 import (
 	"context"
@@ -20,7 +21,7 @@ func (c *Client) redeclare(ctx context.Context, d declared, f func(db gen.DB) er
 	return err
 }
 
-// logOmissions runs f, which makes one declaration, and logs the database's warning of what that has removed.
+// logOmissions runs f, which makes one declaration, and logs the database's warning about it.
 func (c *Client) logOmissions(ctx context.Context, grant string, f func(db gen.DB) error) error {
 	warning, err := auditedCallWith(ctx, c, grant, func(db gen.DB) (string, error) {
 		reader := &omissionReader{DB: db}
@@ -28,7 +29,7 @@ func (c *Client) logOmissions(ctx context.Context, grant string, f func(db gen.D
 		return reader.warning, err
 	})
 	if err == nil && warning != "" {
-		c.log.WarnContext(ctx, "declaration removed what it omits", "warning", warning)
+		c.log.WarnContext(ctx, "declaration may not work as intended", "warning", warning)
 	}
 	return err
 }

@@ -64,6 +64,17 @@ func TestD19_ClientLogsOmissions(t *testing.T) {
 	}
 }
 
+func TestD21_ClientLogsBackoff(t *testing.T) {
+	t.Parallel()
+	e, ctx := NewEnv(t), t.Context()
+	c, log := releaseClient(t, e, 0)
+	NoError(t, c.Register(ctx, pgqueue.Define("declared", pgqueue.TaskOptions[int]{Backoff: 2 * time.Hour})))
+	for hours := range time.Duration(3) {
+		NoError(t, ErrorOf(c.Enqueue(ctx, pgqueue.Request{TaskName: "undeclared", Backoff: (2 + hours) * time.Hour})))
+	}
+	wantWarnings(t, log, `type \"declared\": backoff is above max_backoff`, `type \"undeclared\": backoff is above max_backoff`)
+}
+
 func TestD20_PoolForTransaction(t *testing.T) {
 	t.Parallel()
 	e, ctx := NewEnv(t), t.Context()

@@ -1,4 +1,4 @@
--- For _enqueue: enqueues a resolved request that has a warning (see _resolve_former_keys). It raises the warning, and also returns it in
+-- For _enqueue: enqueues a resolved request that has a warning (see _add_warning). It raises the warning, and also returns it in
 -- the receipt, because most drivers drop the server's notices. The other parameters are passed on.
 create or replace function pgqueue._enqueue_with_warning(
 	p_namespace text, p_request pgqueue._request, p_wait boolean, p_guarded boolean, p_fixed_snapshot boolean)

@@ -5,7 +5,8 @@
 -- task type has not been declared.
 --
 -- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
--- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
+-- is behind its own IF, and the checks here only decide whether to call _resolve_exactly, which applies the exact rules. A backoff above
+-- max_backoff is valid, but fails these checks so that it gets its warning there.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql
@@ -47,7 +48,9 @@ begin
 		if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff),
 				coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease));
-			v_valid := v_valid and (r.policy @@ '$.* == 0') is not true;
+			if r.policy @@ 'strict $.* == 0' or r.backoff > coalesce(r.max_backoff, y.max_backoff, interval '1 hour') then
+				v_valid := false;
+			end if;
 		end if;
 	end if;
 	if num_nonnulls(r.run_after, r.delay, r.scheduled_at) > 0 then
@@ -83,10 +86,7 @@ begin
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
 		return r;
 	elsif v_valid is not true then
-		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
-	end if;
-	if (r.refusal).error_code is not null then -- so that no key is computed from an oversized payload
-		return r;
+		return pgqueue._resolve_exactly(p_namespace, r, y, v_given_on_duplicate);
 	elsif y.former_keys ? 'affects_enqueues' then
 		return pgqueue._resolve_former_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;

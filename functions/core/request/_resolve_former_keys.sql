@@ -1,6 +1,5 @@
--- _resolve_keys for a type whose former templates affect enqueues (see _former_keys). If one of them gives the request a key, its
--- field `refusal` is a warning: it has no error_code, and error_detail is that of the request's receipt. A field of its own would cost
--- every enqueue another test.
+-- _resolve_keys for a type whose former templates affect enqueues (see _former_keys). If one of them gives the request a key, the
+-- request gets a warning (see _add_warning).
 create or replace function pgqueue._resolve_former_keys(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type,
 	p_given_on_duplicate text)
 returns pgqueue._request
@@ -9,18 +8,18 @@ stable
 as $$
 declare
 	y pgqueue.task_type := p_type;
-	v_warning pgqueue.receipt;
+	v_warning text;
 	r pgqueue._request := pgqueue._resolve_keys(p_namespace, p_request, y, p_given_on_duplicate);
 begin
 	if (r.refusal).error_code is not null then
 		y := pgqueue._type_for_request(y, p_request);
 		r := pgqueue._resolve_keys(p_namespace, p_request, y, p_given_on_duplicate);
 		if (r.refusal).error_code is null then
-			select jsonb_build_object('warning', format('a request for %s does not fit %s. Unless it comes from another release, '
+			select format('a request for %s does not fit %s. Unless it comes from another release, '
 				'correct the declaration or the request', to_jsonb(y.name),
 				string_agg(format('%s, and got its %s from the former %s', coalesce('the declared ' || k.declared, 'its declaration'),
-					k.what, k.used), ', nor ' order by k.what)))
-			into v_warning.error_detail
+					k.what, k.used), ', nor ' order by k.what))
+			into v_warning
 			from (
 				values ('active_key', coalesce(p_type.active_key_template, p_type.active_selector::text),
 						coalesce(y.active_key_template, y.active_selector::text)),
@@ -28,7 +27,7 @@ begin
 						coalesce(y.window_key_template, y.window_selector::text))
 			) k (what, declared, used)
 			where k.used is distinct from k.declared;
-			r.refusal := v_warning;
+			r := pgqueue._add_warning(r, v_warning);
 		end if;
 	end if;
 	if y.former_keys ? 'escapes' then
