@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/mattn/go-runewidth"
 	"github.com/spf13/cobra"
 
@@ -81,7 +79,7 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 		return err
 	}, disablePreparedStatements)
 	if err != nil {
-		return withReaderHint(err)
+		return withGrantHint(err, "grant_reader")
 	}
 	if a.json {
 		err = a.printFindingsJSON(findings)
@@ -92,15 +90,6 @@ func (a *app) doctor(ctx context.Context, url string, options pgqueue.DiagnoseOp
 		if err == nil && hasProblem(f) {
 			err = errSilent
 		}
-	}
-	return err
-}
-
-// withReaderHint names the grant that doctor needs, if err is about a missing privilege.
-func withReaderHint(err error) error {
-	var server *pgconn.PgError
-	if errors.As(err, &server) && server.Code == codeNoPrivilege {
-		server.Hint = "The schema owner can allow this with `select pgqueue.grant_reader('ROLE')`. With a grant for one namespace, pass --namespace."
 	}
 	return err
 }

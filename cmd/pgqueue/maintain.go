@@ -47,9 +47,13 @@ that namespace is enough for everything but /metrics.`,
 			if cmd.Flags().Changed("namespace") {
 				config.Namespace = a.namespace
 			}
-			return a.untilStopped(cmd.Context(), func(*pgqueue.Client) error {
+			err := a.untilStopped(cmd.Context(), func(*pgqueue.Client) error {
 				return a.maintain(cmd.Context(), address, config, time.Duration(timeout))
 			})
+			if errors.Is(err, maintenance.ErrListNamespaces) {
+				return withGrantHint(err, "grant_reader")
+			}
+			return withGrantHint(err, "grant_worker")
 		},
 	}
 	cmd.Flags().StringVar(&address, "address", "127.0.0.1:7433", "the `address` to listen on")

@@ -144,6 +144,15 @@ func explain(err error) problem {
 	return problem{Message: strings.TrimPrefix(err.Error(), "pgqueue: ")}
 }
 
+// withGrantHint names the SQL function that grants what a command needs, if err is about a missing privilege.
+func withGrantHint(err error, grant string) error {
+	var server *pgconn.PgError
+	if errors.As(err, &server) && server.Code == codeNoPrivilege {
+		server.Hint = "The schema owner can allow this with `select pgqueue." + grant + "('ROLE')`. With a grant for one namespace, pass --namespace."
+	}
+	return err
+}
+
 func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
 	p := problem{Hint: "Check --database-url or DATABASE_URL, and that the server is running."}
 	reason := err.Unwrap().Error()

@@ -88,7 +88,8 @@ func newWorkCommand(a *app) *cobra.Command {
 				return fmt.Errorf("commands run through sh: %w", err)
 			}
 			a.concurrency = o.concurrency
-			return a.untilStopped(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o, listen) })
+			err = a.untilStopped(cmd.Context(), func(c *pgqueue.Client) error { return a.work(cmd.Context(), c, o, listen) })
+			return withGrantHint(err, "grant_worker")
 		},
 	}
 	flags := cmd.Flags()

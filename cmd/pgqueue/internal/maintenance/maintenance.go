@@ -30,6 +30,9 @@ const (
 	defaultNamespace = "default"
 )
 
+// ErrListNamespaces wraps an error of listing the namespaces, which is the only call that needs grant_reader.
+var ErrListNamespaces = errors.New("list the namespaces")
+
 // Config configures a [Service].
 type Config struct {
 	Namespace string // the namespace to maintain, or "" for all namespaces
@@ -152,7 +155,7 @@ func (s *Service) list(ctx context.Context) (namespaces []string, err error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("list the namespaces: %w", err)
+		return nil, fmt.Errorf("%w: %w", ErrListNamespaces, err)
 	}
 	slices.Sort(namespaces)
 	return namespaces, nil
