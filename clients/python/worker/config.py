@@ -12,6 +12,19 @@ from .drivers import DriverName, check_name
 Number = TypeVar("Number", int, float)
 
 
+class MissingVariable(KeyError):
+    """Is a KeyError with the variable's name as its argument, as os.environ raises, because programs catch that."""
+
+    def __str__(self) -> str:
+        return f"the environment variable {self.args[0]} is not set"
+
+
+def env_required(name: str) -> str:
+    if name not in os.environ:
+        raise MissingVariable(name)
+    return os.environ[name]
+
+
 def env_number(name: str, kind: type[Number], default: Number) -> Number:
     try:
         return kind(os.environ.get(name, default))
@@ -53,7 +66,7 @@ class Config:
         """Reads the settings that are not among fields from the environment."""
         env = os.environ
         settings: dict[str, Any] = dict(
-            url=fields["url"] if "url" in fields else env["DATABASE_URL"],
+            url=fields["url"] if "url" in fields else env_required("DATABASE_URL"),
             driver=env.get("PGQUEUE_DRIVER") or None,
             queues=queues,
             namespace=env.get("PGQUEUE_NAMESPACE", cls.namespace),

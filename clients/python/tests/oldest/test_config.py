@@ -41,3 +41,10 @@ class ConfigTest(unittest.TestCase):
                     self.assertRaisesRegex(InvalidArgumentError, f"^{name} is "),
                 ):
                     Config.from_env(["orders"])
+
+    def test_missing_url(self):
+        with mock.patch.dict(os.environ, clear=True):
+            with self.assertRaisesRegex(KeyError, "^the environment variable DATABASE_URL is not set$") as raised:
+                Config.from_env(["orders"])
+            self.assertEqual(raised.exception.args, ("DATABASE_URL",))
+            self.assertEqual(Config.from_env(**VALID), Config(**VALID))
