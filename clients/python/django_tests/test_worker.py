@@ -67,6 +67,12 @@ class Running:
         self.finish(result := tasks.flaky.enqueue())
         self.assertEqual(result.return_value, [result.id, "RUNNING", 2, ["builtins.SystemExit"]])
 
+    def test_snooze_with_a_negative_delay_or_nan(self) -> None:
+        past, invalid = tasks.snoozes.enqueue("-0.2"), tasks.snoozes.enqueue("nan")
+        self.finish(past, invalid)
+        self.assertEqual((past.status, past.errors), (SUCCESSFUL, []))
+        self.assertEqual([error.exception_class for error in invalid.errors], [pgqueue.InvalidArgumentError])
+
     def test_coroutine(self) -> None:
         self.finish(result := tasks.create_async.enqueue(5))
         self.assertEqual((result.return_value, Order.objects.get().pk), ([5, 7], 5))

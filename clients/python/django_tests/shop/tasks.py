@@ -5,6 +5,7 @@ from contextlib import suppress
 from api import TaskContext, task
 from asgiref.sync import sync_to_async
 from django.db import connection, connections, transaction
+from pgqueue import Snooze
 from pgqueue.django import current_task, unique
 
 from .models import Order
@@ -17,6 +18,12 @@ class OutOfStock(Exception):
 @task
 def echo(*args: object, **kwargs: object) -> object:
     return args, kwargs
+
+
+@task
+def snoozes(seconds: str) -> None:
+    if current_task().lease_number == 1:
+        raise Snooze(float(seconds))
 
 
 @unique
