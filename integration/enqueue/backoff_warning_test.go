@@ -61,7 +61,7 @@ func TestD21_EnqueueWarnsOfBackoff(t *testing.T) {
 		{"enqueue('patient', backoff => '6 hours'", "CREATED"},
 		{"enqueue('patient', backoff => '2 days'", "CREATED!"},
 		{"enqueue('patient', max_backoff => '1 hour'", "CREATED"}, // it asks for the shorter delay
-		{"enqueue('capped', timeout => '1 minute'", "CREATED"}, // its declaration has warned
+		{"enqueue('capped', timeout => '1 minute'", "CREATED"},    // its declaration has warned
 		{"try_enqueue('t', backoff => '6 hours', priority => 1000", "22023"},
 		{"try_enqueue('t', backoff => '6 hours', window_key => 'no length'", "PQ007"},
 		{`enqueue_many('[` + long + `, {"task_name": "t"}, ` + long + `]'`, "CREATED! CREATED CREATED!"},

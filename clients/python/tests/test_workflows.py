@@ -74,9 +74,9 @@ class Workflows:
                 lambda d: self.raising(pgqueue.RetryAfter, d, max_attempts=1),
                 lambda d: self.task(lambda task: task.steps.sleep("nap", d), max_attempts=1),
             ]
-            for i, task in enumerate(tasks):
+            for i, create in enumerate(tasks):
                 with self.subTest(delay=delay, task=i):
-                    run = task(delay).run()
+                    run = create(delay).run()
                     self.assertEqual(run.status, "FAILED")
                     self.assertRegex(str(run.error), f"is {delay}, it must be a timedelta or a")
 
