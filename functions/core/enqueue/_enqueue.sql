@@ -75,6 +75,8 @@ begin
 	while r.lock_key is not null loop
 		-- Most keys are new, so check that the key has a row before running the larger query for its holder. Trying the insert first would
 		-- make a duplicate wait for an open transaction that has completed the holder.
+		{{- /* This finds the same row as "l.key = r.lock_key". If a key is busy, an old snapshot keeps many dead versions of its row.
+		"between" with "desc" scans backward, and so usually meets the live version first. See "Old snapshots" in functions/README.md. */}}
 		perform l.key from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between r.lock_key and r.lock_key
 		order by l.key desc limit 1;
 		if not found then
@@ -154,9 +156,13 @@ begin
 			run_after, claimable, lane)
 		values ({{ $values }},
 			v_now, true, {{ template "unkeyed lane" }});
+		{{- /* The fields are ordinal, task_id, disposition, duplicate_match, policy_drift, queue, status and priority, and on the second
+		line run_after, attempt and created_at. The last five nulls are the fields of a rejection: error_code, error_message, error_detail,
+		conflicting_task_id and conflicting_holder_id. */}}
 		return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
 			v_now, 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 	end if;
+	{{- /* The same fields as in the receipt above. Only run_after differs. */}}
 	return row(1, v_id, 'CREATED', null, false, coalesce(r.queue, 'default'), 'READY', coalesce(r.priority, 0),
 		coalesce(r.run_after, v_now), 0, v_now, null, null, null, null, null)::pgqueue.receipt;
 end

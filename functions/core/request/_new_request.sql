@@ -69,9 +69,13 @@ language sql
 immutable
 parallel safe
 as $$
+{{- /* The values follow the order of the fields of _request, which gen/internal_types.sql describes. Later steps set the null ones. */}}
 select row(p_task_name, p_payload, p_queue, p_priority, p_run_after, p_delay, p_active_key, p_window_key, p_window_length, p_max_attempts,
 	p_backoff, p_max_backoff, p_timeout, p_lease, p_resource_keys, p_metadata, p_scheduled_at, p_on_duplicate, p_delay_at_most, p_group_id,
+	{{- /* On the next line, the first null is awaits, and the second is resolved. The run of seven is policy, lock_key, window_hash,
+	fingerprint, policy_hash, task_id and batch_time. */}}
 	p_grouped, null, p_unique, p_ordinal, null, p_error_receipt, p_fairness_key, null, null, null, null, null, null, null,
 	p_sequence_key, p_continue_sequence,
+	{{- /* On the next line, the nulls are tick, own_spellings and requested_at. */}}
 	p_expires_at, p_expires_after, p_window_key_only, null, p_resource_costs, null, null)::pgqueue._request
 $$;
