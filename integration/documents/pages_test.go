@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,9 +48,27 @@ func TestPages(t *testing.T) {
 			if path != "README.md" {
 				slow.Long(t)
 			}
-			d.run(t)
+			runPages(t, d)
 		})
 	}
+	t.Run("tutorials", runTutorialsAfterQuickstart)
+}
+
+// runTutorialsAfterQuickstart runs both tutorials in the database of a reader who has followed the quickstart up to its Go program.
+func runTutorialsAfterQuickstart(t *testing.T) {
+	slow.Long(t)
+	start := readDocument(t, "docs/start.md")
+	// The reader uses their own database, because the tutorial's background command would stop the development server.
+	export := slices.IndexFunc(start.blocks, func(b block) bool { return exportURL.MatchString(b.text) })
+	program := slices.IndexFunc(start.blocks, func(b block) bool { return b.language == "go" })
+	start.blocks = append([]block{{mark: needsDatabase}}, start.blocks[export+1:program]...)
+	pages := []document{start}
+	for _, path := range []string{"docs/clients/plain-sql.md", "docs/clients/go-service.md"} {
+		d := readDocument(t, path)
+		d.blocks = slices.DeleteFunc(d.blocks, func(b block) bool { return b.mark == emptyDatabase })
+		pages = append(pages, d)
+	}
+	runPages(t, pages...)
 }
 
 // runnable reports whether TestPages runs the blocks of the page at path. It excludes docs/reference/sql.md, whose examples TestDocumentsSQL runs.
@@ -58,15 +77,23 @@ func runnable(path string) bool {
 	return !nested && path != "CHANGELOG.md" || top == "docs" && path != "docs/reference/sql.md" || top == "examples"
 }
 
-// run runs a page's blocks in order.
-func (d document) run(t *testing.T) {
-	r := reader{page: d.path}
+// runPages runs the pages one after another, in the same terminals.
+func runPages(t *testing.T, pages ...document) {
+	var r reader
 	defer r.closeTerminals()
 	defer func() {
 		if r.shell != nil && !t.Failed() {
 			r.do(t, block{line: 1, language: "sh", text: checkBackgroundAlive})
 		}
 	}()
+	for _, d := range pages {
+		r.follow(t, d)
+	}
+}
+
+// follow runs a page's blocks in order.
+func (r *reader) follow(t *testing.T, d document) {
+	r.page = d.path
 	var printed string
 	for _, b := range d.blocks {
 		switch {

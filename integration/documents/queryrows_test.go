@@ -34,7 +34,7 @@ func recipe(t *testing.T, prefix string) string {
 func newShop(t *testing.T, orders int) *pgx.Conn {
 	t.Helper()
 	conn := pgtest.New(t, pgtest.Private()).Conn(t)
-	execute(t, conn, "set search_path = public; "+recipe(t, "create table orders"))
+	execute(t, conn, "set search_path = public; "+recipe(t, "create table if not exists orders"))
 	execute(t, conn, "insert into orders select generate_series(1, $1::integer)", orders)
 	execute(t, conn, `insert into invoices select id from orders where id % 5 <> 0; analyze orders, invoices;
 		set join_collapse_limit = 1; set jit = off`)

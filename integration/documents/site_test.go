@@ -35,7 +35,12 @@ func newSite(t *testing.T) *site {
 	if s.checkout, err = filepath.Abs(root); err != nil {
 		t.Fatal(err)
 	}
-	if s.dir, err = traversableTempDir(scratch, "site-"); err != nil {
+	// Each site has its own parent, because a page may create a directory beside the checkout.
+	parent, err := traversableTempDir(scratch, "site-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s.dir, err = traversableTempDir(parent, ""); err != nil {
 		t.Fatal(err)
 	}
 	if err := linkEntries(s.checkout, s.dir); err != nil {
