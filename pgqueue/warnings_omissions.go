@@ -5,6 +5,7 @@ package pgqueue
 
 import (
 	"context"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -29,7 +30,11 @@ func (c *Client) logOmissions(ctx context.Context, grant string, f func(db gen.D
 		return reader.warning, err
 	})
 	if err == nil && warning != "" {
-		c.log.WarnContext(ctx, "declaration may not work as intended", "warning", warning)
+		message := "declaration may not work as intended"
+		if strings.Contains(warning, "removed what it omits") { // users may have alerts on this message
+			message = "declaration removed what it omits"
+		}
+		c.log.WarnContext(ctx, message, "warning", warning)
 	}
 	return err
 }
