@@ -88,7 +88,8 @@ def result_of(row: dict[str, Any]) -> Any:
     task_id, status = row["task_id"], row["status"]
     if status is None:
         raise UnknownTaskError(
-            f"unknown task: {task_id} is uncommitted, past its retention or in another namespace, or a lagging replica answered"
+            f"unknown task: {task_id} is uncommitted, past its retention or in another namespace, "
+            "or a lagging replica answered"
         )
     if status != "SUCCESSFUL":
         raise Unsuccessful(f"task {task_id} is {status}: {row['error'] or 'no error'}", task_id, status)
