@@ -74,3 +74,15 @@ func TestL17_TurnsUndoNoStarts(t *testing.T) {
 		t.Errorf("%d tasks were started and put back", n)
 	}
 }
+
+// L1, L17: a claim that stops at an urgent task which it cannot prefetch does not continue behind a priority with fairness keys.
+func TestL1_PriorityBesidePrefetching(t *testing.T) {
+	t.Parallel()
+	q := NewFairnessEnv(t)
+	q.Load(t, "-", 3, `"priority": 2`, `"max_attempts": 1`)
+	q.Load(t, "ab", 5, `"priority": 1`)
+	q.Load(t, "-", 5)
+	if got := prefetchTurns(t, q, 2, 9); got != "--" {
+		t.Errorf("the claim returned %s, want only two urgent tasks", got)
+	}
+}
