@@ -15,7 +15,7 @@ var errNoLease = errors.New("pgqueue: the worker has lost its lease and has no n
 type claimResult struct {
 	tasks          int
 	bytes          int  // the total size of their payloads and metadata
-	unprefetchable bool // at least one is a task that the database never lets a worker prefetch; see startsWhenClaimed
+	unprefetchable int  // how many are tasks that the database never lets a worker prefetch; see startsWhenClaimed
 	limited        bool // at least one has resource keys
 	awaited        bool // at least one is likelyAwaited
 
@@ -64,7 +64,9 @@ func (w *Worker) claim(ctx context.Context, p gen.PollParams) (result claimResul
 		runs[i] = &run{ClaimedTask: task, lease: held, batched: p.BatchOf != nil, claimedAt: start}
 		runs[i].ctx, runs[i].cancel = context.WithCancelCause(ctx)
 		result.bytes += len(task.Payload) + len(task.Metadata)
-		result.unprefetchable = result.unprefetchable || runs[i].startsWhenClaimed()
+		if runs[i].startsWhenClaimed() {
+			result.unprefetchable++
+		}
 		result.limited = result.limited || runs[i].hasResourceKeys()
 		result.awaited = result.awaited || w.likelyAwaited(runs[i])
 	}
