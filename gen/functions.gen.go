@@ -576,8 +576,9 @@ type DuplicateExplanation struct {
 	// The newest finished task with that key, if it is newer than this one. For the keyless child of a duplicate, the task that
 	// takes the parent's place.
 	NewerID *uuid.UUID
-	// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts
-	// only if it is awaited too.
+	// Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child of a task that has not
+	// succeeded, or is a keyless child that no replacement of its parent is known to have spawned again. A parent that is a
+	// duplicate counts only if it is awaited too.
 	Awaited bool
 }
 
@@ -4057,9 +4058,10 @@ type ExplainDuplicatesParams struct {
 //
 // Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, and tells
 // which a retry would make duplicates: those that are not the newest request of their key, and their keyless children.
-// Guarantee Q56 has the details. See list_retryable for leaving them out.
+// Guarantee Q56 has the details. See list_retryable for leaving them out, and list_duplicates for discarding them.
 //
-// It reads the history of each key, and all tasks that are running or await archiving, so pass many tasks in one call.
+// It reads the history of each key, the children of the tasks that replace a parent, and all tasks that are running or await
+// archiving, so pass many tasks in one call.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ExplainDuplicates(ctx context.Context, db DB, p ExplainDuplicatesParams) ([]DuplicateExplanation, error) {
@@ -5186,6 +5188,34 @@ func ListDeclarations(ctx context.Context, db DB, p ListDeclarationsParams) ([]D
 	return many(ctx, db, declarationStateColumns, "pgqueue.list_declarations", &a, declarationStateTargets)
 }
 
+// ListDuplicatesParams are the arguments of pgqueue.list_duplicates, which [ListDuplicates] describes. Nil fields are omitted,
+// so the function's defaults apply.
+type ListDuplicatesParams struct {
+	TaskIDs []uuid.UUID
+
+	Namespace *string
+}
+
+// ListDuplicates calls pgqueue.list_duplicates.
+//
+// Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable
+// leaves them out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a
+// replacement of its parent has spawned a child with the same type and payload. Guarantee Q56 has the details.
+//
+// The payloads of tasks with keys are not compared, so do not discard these tasks if you reuse a key for different work, such
+// as tenant:7 for each day's report.
+//
+// It takes no locks. Discard the tasks in the same statement, but retry in a separate one: a statement does not see its own
+// retries, and discard accepts READY tasks.
+//
+// task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
+func ListDuplicates(ctx context.Context, db DB, p ListDuplicatesParams) ([]uuid.UUID, error) {
+	var a args
+	a.add("task_ids", "uuid[]", p.TaskIDs)
+	optional(&a, "namespace", "text", p.Namespace)
+	return many(ctx, db, "r", "pgqueue.list_duplicates", &a, value[uuid.UUID])
+}
+
 // ListErrorsParams are the arguments of pgqueue.list_errors, which [ListErrors] describes. Nil fields are omitted, so the
 // function's defaults apply.
 type ListErrorsParams struct {
@@ -5450,7 +5480,8 @@ type ListRetryableParams struct {
 // needs them, so that one of them does not fail a statement that retries many.
 //
 // skip_duplicates: if true, also leave out the tasks that are not the newest request of their active key, and their keyless
-// children, with a warning if a sequence, group or parent waits for one of them; default false. See explain_duplicates.
+// children, except those that a replacement of the parent has succeeded without spawning; default false. It warns of the tasks
+// that it leaves out but that are not safe to discard. See explain_duplicates and list_duplicates.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListRetryable(ctx context.Context, db DB, p ListRetryableParams) ([]uuid.UUID, error) {

@@ -275,8 +275,9 @@ create table pgqueue.duplicate_explanation ( -- type
 	-- The newest finished task with that key, if it is newer than this one. For the keyless child of a duplicate, the task that takes the
 	-- parent's place.
 	newer_id uuid,
-	-- Whether it halts a sequence, or is a member or child of a task that has not succeeded. A parent that is a duplicate counts only if it
-	-- is awaited too.
+	-- Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child of a task that has not succeeded, or is
+	-- a keyless child that no replacement of its parent is known to have spawned again. A parent that is a duplicate counts only if it is
+	-- awaited too.
 	awaited boolean not null
 );
 
@@ -1907,7 +1908,7 @@ create function pgqueue.explain_copies(
 
 -- Returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, and tells which a
 -- retry would make duplicates: those that are not the newest request of their key, and their keyless children. Guarantee Q56 has the
--- details. See list_retryable for leaving them out.
+-- details. See list_retryable for leaving them out, and list_duplicates for discarding them.
 create function pgqueue.explain_duplicates(task_ids uuid[], namespace text default null) returns setof pgqueue.duplicate_explanation;
 
 -- Tells for each task whether edit_task would accept the new payload, whatever the task's status. The rows are in input order, and unknown
@@ -2214,6 +2215,11 @@ create function pgqueue.list_counters(namespace text default null, include_pendi
 
 -- Lists what has been declared, removed or ended with a release number, by kind and name. namespace: default 'default'.
 create function pgqueue.list_declarations(namespace text default null) returns setof pgqueue.declaration_state;
+
+-- Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable leaves them
+-- out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a replacement of its parent has
+-- spawned a child with the same type and payload. Guarantee Q56 has the details.
+create function pgqueue.list_duplicates(task_ids uuid[], namespace text default null) returns setof uuid;
 
 -- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or
 -- expired after a failed attempt counts too. Covers up to 10,000 tasks, preferring recent ones. list_causes groups more precisely and

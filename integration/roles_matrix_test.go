@@ -48,7 +48,7 @@ var rolesMatrix = map[string]string{
 	"find_tasks": "--RA", "list_errors": "--RA", "list_tasks": "--RA", "list_windows": "--RA", "list_workers": "--RA", "queue_activity": "--RA",
 	"explain_sequence": "--RA", "list_halted_sequences": "--RA",
 	"count_blocked": "--RA", "count_states": "--RA", "list_upcoming": "--RA", "count_halted_sequences": "--RA", "list_retryable": "--RA",
-	"explain_duplicates": "--RA", "duplicate_holder": "--RA",
+	"explain_duplicates": "--RA", "duplicate_holder": "--RA", "list_duplicates": "--RA",
 	"withdraw_release": "---A", "restore_declaration": "---A", "list_declarations": "--RA", "declaration_warnings": "PWRA",
 	"compare_declarations": "-W-A", "report_handlers": "-W-A",
 	"set_fairness_weight": "---A", "list_fairness_keys": "--RA", "list_fairness_weights": "--RA",

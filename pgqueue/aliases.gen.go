@@ -377,8 +377,9 @@ type LatestTask = gen.LatestTask
 //		// The newest finished task with that key, if it is newer than this one. For the keyless child
 //		// of a duplicate, the task that takes the parent's place.
 //		NewerID *uuid.UUID
-//		// Whether it halts a sequence, or is a member or child of a task that has not succeeded. A
-//		// parent that is a duplicate counts only if it is awaited too.
+//		// Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child
+//		// of a task that has not succeeded, or is a keyless child that no replacement of its parent is
+//		// known to have spawned again. A parent that is a duplicate counts only if it is awaited too.
 //		Awaited bool
 //	}
 type DuplicateExplanation = gen.DuplicateExplanation

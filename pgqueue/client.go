@@ -149,7 +149,13 @@ func call[T any](ctx context.Context, c *Client, f func(db gen.DB) (T, error)) (
 
 // callInPages calls f for consecutive pages of ids, and concatenates the results. It is for SQL functions that take at most 1,000 IDs.
 func callInPages[T any](ctx context.Context, c *Client, ids []TaskID, f func(db gen.DB, page []TaskID) ([]T, error)) ([]T, error) {
-	const pageSize = 1000
+	return callInPagesOf(ctx, c, 1000, ids, f)
+}
+
+// callInPagesOf is callInPages with another number of IDs in each call.
+func callInPagesOf[T any](
+	ctx context.Context, c *Client, pageSize int, ids []TaskID, f func(db gen.DB, page []TaskID) ([]T, error),
+) ([]T, error) {
 	var all []T
 	for page := range slices.Chunk(ids, pageSize) {
 		found, err := call(ctx, c, func(db gen.DB) ([]T, error) { return f(db, page) })

@@ -173,7 +173,7 @@
 // # Operators: repairs
 //
 //   - Run tasks again or sooner: [Client.Retry], [Client.RetryWith], [Client.RetryInOrder], [Client.RunNow].
-//   - Keep a retry from duplicating another task: [Client.ExplainDuplicates], [Client.DuplicateHolder].
+//   - Keep a retry from duplicating another task: [Client.ExplainDuplicates], [Client.DuplicateHolder], [Client.ListDuplicates].
 //   - Stop a task: [Client.Cancel], [Client.ForceCancel], [Client.Discard], [Client.DiscardMany].
 //   - Correct a queue, priority or start time with [Client.ChangeTasks], and a payload with [Client.EditTask], after [Client.ExplainEdits].
 //   - Keep a repair from overwriting a newer payload: [Client.Payloads], [Client.ExportTasksKeepingNewer], [Client.ExplainLatest].

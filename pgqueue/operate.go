@@ -59,12 +59,16 @@ func (c *Client) RetryInOrder(ctx context.Context, id TaskID, options RetryOptio
 	})
 }
 
+// duplicatesPageSize is the most IDs that the database accepts in a search for duplicates. Each call reads all tasks that await archiving,
+// and all children of a parent's replacements, however few IDs it has.
+const duplicatesPageSize = 10_000
+
 // ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, in
 // order of ID, and tells which a retry of all would make duplicates. It accepts any number of IDs; see pgqueue.explain_duplicates.
 func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]DuplicateExplanation, error) {
 	explained := map[TaskID]DuplicateExplanation{}
 	for len(ids) > 0 {
-		found, err := callInPages(ctx, c, ids, func(db gen.DB, page []TaskID) ([]DuplicateExplanation, error) {
+		found, err := callInPagesOf(ctx, c, duplicatesPageSize, ids, func(db gen.DB, page []TaskID) ([]DuplicateExplanation, error) {
 			return gen.ExplainDuplicates(ctx, db, gen.ExplainDuplicatesParams{TaskIDs: page, Namespace: &c.namespace})
 		})
 		if err != nil {
@@ -91,6 +95,15 @@ func (c *Client) ExplainDuplicates(ctx context.Context, ids []TaskID) ([]Duplica
 		}
 	}
 	return all, nil
+}
+
+// ListDuplicates returns those of the tasks that are duplicates and safe to discard, in order of ID. It accepts any number of IDs; see
+// pgqueue.list_duplicates.
+func (c *Client) ListDuplicates(ctx context.Context, ids []TaskID) ([]TaskID, error) {
+	sorted := slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
+	return callInPagesOf(ctx, c, duplicatesPageSize, sorted, func(db gen.DB, page []TaskID) ([]TaskID, error) {
+		return gen.ListDuplicates(ctx, db, gen.ListDuplicatesParams{TaskIDs: page, Namespace: &c.namespace})
+	})
 }
 
 // DuplicateHolder returns the HolderID that [Client.ExplainDuplicates] has for a task, or nil. It is cheap enough to call before each

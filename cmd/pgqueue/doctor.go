@@ -191,10 +191,7 @@ var remedyCommands = []struct {
 	{regexp.MustCompile("`select pgqueue.resume_queue\\('" + simpleName + "'[,)][^`]*`"), "resume $1"},
 	{regexp.MustCompile("`select t[^`]* from pgqueue.find_tasks\\('{([A-Z,]+)}', '" + simpleName + "'[,)][^`]*`"), "tasks --status $1 --name $2"},
 	{regexp.MustCompile("`select pgqueue.retry" + findOfType), "retry --status $1 --name $2 --skip-duplicates"},
-	{
-		regexp.MustCompile("`select [^`]* pgqueue.explain_duplicates" + findOfType),
-		`retry --status $1 --name $2 --skip-duplicates --dry-run --json | jq -r 'select(.reason // "" | endswith("active key")).id' | xargs -r pgqueue discard`,
-	},
+	{regexp.MustCompile("`select [^`]* pgqueue.list_duplicates" + findOfType), "discard --status $1 --name $2 --duplicates"},
 	{regexp.MustCompile("`select pgqueue.discard" + findOfType), "discard --status $1 --name $2"},
 	{regexp.MustCompile("`select pgqueue.close_scope\\(" + resourceKey + ", delay => '0'[,)][^`]*`"), "scopes $1 --open"},
 	{regexp.MustCompile("`select pgqueue.declare_scope\\(" + resourceKey + ", capacity => ([0-9]+), namespace[^`]*`"), "scopes $1 --capacity $2"},
@@ -221,7 +218,7 @@ func cliRemedy(f pgqueue.Finding) string {
 		sql = sqlString.ReplaceAllStringFunc(sql, escapeUnsafeInSQL)
 		for _, c := range remedyCommands {
 			if simpleNamespace && c.sql.FindString(sql) == sql {
-				command := c.sql.ReplaceAllString(sql, strings.ReplaceAll(c.command, "pgqueue ", program))
+				command := c.sql.ReplaceAllString(sql, c.command)
 				command = trailingSwitches.ReplaceAllStringFunc(command, switchFlags.Replace)
 				if _, arguments, _ := strings.Cut(c.command, " "); strings.HasPrefix(arguments, "$1") {
 					command = dashedArgument.ReplaceAllString(command, "$1$3 -- $2")

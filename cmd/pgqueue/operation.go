@@ -26,6 +26,8 @@ type operation struct {
 	operand string
 	// flags, if set, defines flags that the help should list before the many filters.
 	flags func(*pflag.FlagSet)
+	// duplicates, if set, adds the filter --duplicates, and receives its value.
+	duplicates *bool
 	// action validates the command's own flags and its operand, and returns the bulk action to apply.
 	action func(cmd *cobra.Command, operand string) (bulk.Action, error)
 	// effect, if set, returns a sentence for the preview that says what the command will do to the tasks.
@@ -98,22 +100,30 @@ func (a *app) newSelection(op operation) *selection {
 
 func (s *selection) addFlags(cmd *cobra.Command) {
 	s.app.addFilter(cmd, &s.filter)
+	if s.duplicates != nil {
+		cmd.Flags().BoolVar(s.duplicates, "duplicates", false, "only the duplicates that are safe to discard")
+	}
 	cmd.Flags().BoolVar(&s.all, "all", false, "select all eligible tasks")
 	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "preview the tasks without changing them")
 	cmd.Flags().BoolVar(&s.yes, "yes", false, "skip the confirmation prompt")
 }
 
+func (s *selection) onlyDuplicates() bool { return s.duplicates != nil && *s.duplicates }
+
 var errYesAndDryRun = usagef("--yes and --dry-run are mutually exclusive")
 
 // check rejects flags that contradict each other or the action.
 func (s *selection) check(action bulk.Action, byID bool) error {
-	filtered := s.filter.given() || s.all || s.filter.limit != 0
+	filtered, name := s.filter.given() || s.all, s.name
+	if s.onlyDuplicates() {
+		filtered, name = true, name+" --duplicates"
+	}
 	switch {
 	case byID && s.filter.payload != "":
 		return usagef("pass IDs or a filter, not both; --payload is a filter, and pgqueue edit --set-payload changes a payload")
-	case byID && filtered:
+	case byID && (filtered || s.filter.limit != 0):
 		return usagef("pass IDs or a filter, not both")
-	case !byID && !s.filter.given() && !s.all:
+	case !byID && !filtered:
 		return usagef("expected at least one task ID, a filter such as --status %s, or --all", action.Default[0])
 	case s.filter.limit < 0:
 		return errNegativeLimit
@@ -128,7 +138,7 @@ func (s *selection) check(action bulk.Action, byID bool) error {
 			if status == pgqueue.Discarded && states.Within(states.Halting, action.From...) {
 				advice = "; for those that halt a sequence, use --status HALTING"
 			}
-			return usagef("--status: %s applies to %s tasks, not %s%s", s.name, joinWithOr(action.From), status, advice)
+			return usagef("--status: %s applies to %s tasks, not %s%s", name, joinWithOr(action.From), status, advice)
 		}
 	}
 	return nil
@@ -209,7 +219,11 @@ func (s *selection) runOn(cmd *cobra.Command, c *pgqueue.Client, action bulk.Act
 	if byID {
 		return s.applyByID(ctx, plan)
 	}
-	return s.applyFiltered(ctx, plan, len(ids), cmp.Or(s.filter.describe(cmd), "--all"))
+	filter := s.filter.describe(cmd)
+	if s.onlyDuplicates() {
+		filter = strings.TrimSpace(filter + " --duplicates")
+	}
+	return s.applyFiltered(ctx, plan, len(ids), cmp.Or(filter, "--all"))
 }
 
 // printPlannedTasks is printTaskLines with a reason for each task that the plan skips as a duplicate.
@@ -231,6 +245,9 @@ func (s *selection) find(ctx context.Context, c *pgqueue.Client, action bulk.Act
 	filter, err := s.app.taskFilter(ctx, c, &s.filter)
 	if err != nil {
 		return nil, err
+	}
+	if s.onlyDuplicates() {
+		return s.findDuplicates(ctx, c, action, action.Narrow(filter), s.filter.limit)
 	}
 	ids, err := s.app.findAll(ctx, c, action.Narrow(filter), s.filter.limit)
 	if err != nil {

@@ -19,9 +19,13 @@ filter selects FAILED and LOST tasks. For tasks in backoff, use pgqueue run-now.
 
 If a pending task holds a task's active key, both run, as do all selected tasks
 with one key. --skip-duplicates retries a task only if it is its key's newest
-request, so omit it if one key stands for different work each time. The others
-and their keyless children stay as they are. Discard them, or a later retry can
-run them once the newer task is pruned. --dry-run --json gives each a "reason".
+request. Omit it if you reuse a key for different work, such as tenant:7 for
+each day's report. It also skips the keyless children of duplicates, except
+those that a replacement of the parent has succeeded without spawning.
+
+Skipped tasks stay as they are, and --dry-run --json gives each a "reason". A
+later retry can run them once the newer task is pruned, so follow this command
+with pgqueue discard --duplicates.
 
 A task runs with its stored payload, even if a newer task has superseded it. A
 task that was waiting for others keeps its dependencies and its start time.
@@ -46,15 +50,21 @@ A task that is past its expiry is retried only with --ignore-expiry.`,
 	return cmd
 }
 
-// warnOfDuplicates prints a warning if a command would retry tasks beside others with their active keys, or skip one that others wait for.
+// warnOfDuplicates prints a warning if a command would retry tasks beside others with their active keys, or skip one that is not safe to
+// discard.
 func (a *app) warnOfDuplicates(d bulk.Duplicates) {
-	switch {
-	case d.Skipped && d.Awaited > 0:
-		a.note("warning: a sequence, group or parent still waits for " + plural(int64(d.Awaited), "skipped duplicate") +
-			". Discard those, or retry them without --skip-duplicates")
-	case !d.Skipped && d.Count > 0:
+	if !d.Skipped && d.Count > 0 {
 		a.note("warning: " + plural(int64(d.Count), "task") + " would duplicate a pending or newer task with the same active key. " +
 			"To leave those out, use pgqueue retry --skip-duplicates")
+	}
+	if d.Skipped && d.Awaited > 0 {
+		a.note("warning: a sequence, group or parent still waits for " + plural(int64(d.Awaited), "skipped duplicate") +
+			". Discard those, or retry them without --skip-duplicates")
+	}
+	if d.Skipped && d.Children > 0 {
+		a.note("warning: " + plural(int64(d.Children), "skipped child task") + " may still be needed. " +
+			"Repeat this command when the tasks that replace their parents have finished. " +
+			"If children remain, discard them by ID, or retry them without --skip-duplicates")
 	}
 }
 

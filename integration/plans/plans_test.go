@@ -102,6 +102,7 @@ var scans = map[string]scan{
 	"list_unhandled":          {3, "samples the newest 1,000 tasks"},
 	"explain_key":             {16, "searches the newest 5,000 tasks for a free key"},
 	"explain_duplicates":      {2, "searches the leased tasks for those that await archiving"},
+	"list_duplicates":         {2, "as explain_duplicates"},
 	"list_retryable":          {2, "as explain_duplicates, if it skips duplicates"},
 	"find_tasks":              {12, "searches in steps until its time limit"},
 	"release_stale":           {3, "checks 10,000 keys"},

@@ -204,6 +204,7 @@ var arguments = map[string][]string{
 	"count_blocked":          {``},
 	"list_retryable":         {`array['{failed}', '{compensated}']::uuid[]`, `array['{failed}']::uuid[], skip_duplicates => true`},
 	"explain_duplicates":     {`array['{ready}', '{failed}']::uuid[]`},
+	"list_duplicates":        {`array['{ready}', '{failed}']::uuid[]`},
 	"duplicate_holder":       {`'{failed}'`},
 
 	"pending_holder": {`'t', 'held'`},

@@ -44,11 +44,12 @@ var (
 	ready        = []pgqueue.TaskStatus{pgqueue.Ready}
 	running      = []pgqueue.TaskStatus{pgqueue.Running}
 	unsuccessful = []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded}
+	failedOrLost = []pgqueue.TaskStatus{pgqueue.Failed, pgqueue.Lost}
 	discardable  = []pgqueue.TaskStatus{pgqueue.Ready, pgqueue.Failed, pgqueue.Lost}
 	repairable   = slices.Concat(ready, unsuccessful)
 )
 
-// actions lists all actions, in the order in which their buttons are shown.
+// actions lists the actions that have buttons, in the order in which those are shown.
 var actions = []action{
 	{
 		Name: "run", Label: "Run now", phrase: "Run %s now", Done: "The task is due now.",
@@ -109,12 +110,23 @@ var actions = []action{
 	},
 }
 
+// discardDuplicates has no button among the actions. The form of Discard and the findings lead to it.
+var discardDuplicates = action{
+	Name: "discard-duplicates", Label: "Discard duplicates", phrase: "Discard %s", Done: "The task was discarded.",
+	Description: "Each of these tasks is a duplicate that a retry would skip and that nothing waits for, and becomes DISCARDED. " +
+		"Do not continue if you reuse a key for different work, such as tenant:7 for each day's report.",
+	from: failedOrLost, defaults: failedOrLost,
+	build: func(url.Values) (bulk.Action, error) { return bulk.DiscardDuplicates(), nil },
+}
+
+var allActions = append(slices.Clone(actions), discardDuplicates)
+
 func actionNamed(name string) (action, error) {
-	i := slices.IndexFunc(actions, func(a action) bool { return a.Name == name })
+	i := slices.IndexFunc(allActions, func(a action) bool { return a.Name == name })
 	if i < 0 {
 		return action{}, unknownAction(name)
 	}
-	return actions[i], nil
+	return allActions[i], nil
 }
 
 // actionsFor returns the actions that apply to at least one of the statuses, or all actions if no status is given.

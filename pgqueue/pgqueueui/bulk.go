@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,6 +99,9 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
 		Reasons: map[string]int{},
 	}}
+	if what.Name == discardDuplicates.Name {
+		b.Selection += ", only duplicates"
+	}
 	s.storeBulk(b)
 	s.runPhase(func() { s.find(b, filter) })
 	return view{location: "sweeps/" + b.ID}, nil
@@ -152,6 +156,8 @@ func (s *Handler) showBulk(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	_, search, _ := strings.Cut(state.Back, "?")
+	state.offerDuplicates("sweeps", search)
 	title := state.For(state.Count)
 	if state.Counted && state.Count == 0 {
 		title = state.Label + " would have no effect"
@@ -256,6 +262,13 @@ func (s *Handler) find(b *bulkAction, filter pgqueue.TaskFilter) {
 func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqueue.TaskFilter) error {
 	ids, err := bulk.Find(ctx, s.client, filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
 	if err != nil {
+		return err
+	}
+	unconfirmed, err := b.action.unconfirmed(false)
+	if err != nil {
+		return err
+	}
+	if ids, err = unconfirmed.Select(ctx, s.client, ids); err != nil {
 		return err
 	}
 	signal := filter.AwaitedSignal

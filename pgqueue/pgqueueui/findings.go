@@ -73,6 +73,19 @@ func parseCalls(statement string) (calls []remedyCall) {
 // maps to two actions, because the web UI offers Cancel only for RUNNING tasks, and Discard for READY ones.
 var actionsOfFunction = map[string][]string{
 	"retry": {"retry"}, "discard": {"discard"}, "discard_many": {"discard"}, "cancel": {"cancel", "discard"}, "change_tasks": {"change"},
+	"list_duplicates": {discardDuplicates.Name},
+}
+
+// actionsOfCall returns the names of the actions that correspond to one of a statement's calls.
+func actionsOfCall(call remedyCall, statement []remedyCall) []string {
+	if _, forced := call.named["force"]; forced {
+		return []string{"force"}
+	}
+	// The remedy of schema 45 discards only some of its search's tasks, and that schema cannot list them for a button.
+	if slices.ContainsFunc(statement, func(c remedyCall) bool { return c.function == "explain_duplicates" }) {
+		return nil
+	}
+	return actionsOfFunction[call.function]
 }
 
 // withOffers returns the cached findings of Client.Diagnose, with buttons for their suggested fixes. It drops a finding about a pause that
@@ -127,11 +140,7 @@ func (f *finding) addOffers(paused pauses) bool {
 		search := searchIn(calls)
 		taskName = cmp.Or(search.Get("name"), taskName)
 		for _, call := range calls {
-			names := actionsOfFunction[call.function]
-			if _, forced := call.named["force"]; forced {
-				names = []string{"force"}
-			}
-			for _, name := range names {
+			for _, name := range actionsOfCall(call, calls) {
 				f.offerAction(name, call.argument("task_id", 0), search)
 			}
 			switch t := targetOf(call); call.function {
@@ -185,7 +194,7 @@ func targetOf(call remedyCall) target {
 // offerAction adds a button for the named action. The button acts on all tasks that match search or, if search is nil, on the one task
 // whose ID is given in task.
 func (f *finding) offerAction(name, task string, search url.Values) {
-	label := actions[slices.IndexFunc(actions, func(a action) bool { return a.Name == name })].Label
+	label := allActions[slices.IndexFunc(allActions, func(a action) bool { return a.Name == name })].Label
 	if search != nil {
 		search.Set("do", name)
 		f.offer(link{Label: label, URL: "sweeps?" + search.Encode()})

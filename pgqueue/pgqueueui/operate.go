@@ -57,6 +57,8 @@ type preview struct {
 	Step, Payload string
 	// Queues are the queues that live workers serve. The form suggests them as the destination when tasks are moved.
 	Queues []string
+	// OnlyDuplicates is set by offerDuplicates.
+	OnlyDuplicates string
 
 	seen []string // see seenField
 }
@@ -100,6 +102,14 @@ func (s *Handler) forecastSkipping(ctx context.Context, what action, unskipped *
 	}
 	consequences, err := plan.Consequences(ctx)
 	return &forecast{Count: len(ids) - plan.Warnings.Duplicates.Count, Warnings: plan.Warnings, Consequences: consequences}, err
+}
+
+// offerDuplicates gives the form of Discard a link that narrows it to duplicates, if any of its tasks could be one. The link leads to path,
+// and selects the tasks with the encoded query parameters in selection.
+func (p *preview) offerDuplicates(path, selection string) {
+	if p.Name == "discard" && slices.ContainsFunc(p.ByType.States, func(s pgqueue.TaskStatus) bool { return states.Within(s, failedOrLost...) }) {
+		p.OnlyDuplicates = path + "?do=" + discardDuplicates.Name + "&" + selection
+	}
 }
 
 // question returns the title of a confirmation page, for the initial state of its form.
@@ -171,6 +181,7 @@ func (s *Handler) confirm(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	d.ByType, d.seen = found.Counts.Table(), s.seenValues(seen)
+	d.offerDuplicates("operate", url.Values{"id": r.Form["id"]}.Encode())
 	if len(d.Eligible) == 0 {
 		return view{template: "confirm", title: what.Label + " would have no effect", data: d}, nil
 	}

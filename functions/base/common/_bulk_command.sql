@@ -4,6 +4,8 @@
 -- p_function is list, retry, discard duplicates or, for READY tasks, discard. No command fails because of a single task's state.
 -- Sorting by the result makes every call happen before the first row is sent, so a client's row limit cannot cut the retry short.
 -- count would do that too, but released CLIs recognize the command by its first words.
+-- Released CLIs and web UIs would turn "discard duplicates" into a command or button that discards every task of the search. The CLIs do
+-- that if it begins with the call of discard, and the web UIs if no space follows that name.
 create or replace function pgqueue._bulk_command(p_function text, p_statuses text, p_task_name text, p_namespace text)
 returns text
 language sql
@@ -15,9 +17,8 @@ select format(
 		when 'list' then '`select t.id, t.last_error, f.next_id from %2$s f, pgqueue.list_tasks(f.task_ids, %1$L) t'
 		when 'retry' then '`select pgqueue.retry(i, %1$L), f.next_id from %2$s f, '
 			'pgqueue.list_retryable(f.task_ids, %1$L, skip_duplicates => true) i order by 1'
-		when 'discard duplicates' then '`select (select count(pgqueue.discard(d.task_id, %1$L)) '
-			'from pgqueue.explain_duplicates(array(select pgqueue.list_retryable(f.task_ids, %1$L)), %1$L) d '
-			'where coalesce(d.holder_id, d.newer_id) is not null and not d.awaited), f.next_id from %2$s f'
+		when 'discard duplicates' then '`select (select count(pgqueue.discard (i, %1$L)) '
+			'from pgqueue.list_duplicates(f.task_ids, %1$L) i), f.next_id from %2$s f'
 		when 'discard' then '`select pgqueue.discard_many(f.task_ids, namespace => %1$L), f.next_id from %2$s f'
 	end || ' /* until next_id is null, repeat with before => next_id. If there is no row, select next_id from the search alone */`',
 	p_namespace,

@@ -27,7 +27,7 @@ select case p_kind
 		list_workers, explain_key, explain_task, queue_activity, queue_stats, count_startable, list_queues, list_counters,
 		set_audit_context, list_audit, list_audit_tasks, list_task_actions, get_audit_retention, list_fairness_keys,
 		count_blocked, count_states, list_upcoming, count_halted_sequences, list_retryable, explain_duplicates, duplicate_holder,
-		declaration_warnings, list_declarations, list_attempt_logs,
+		list_duplicates, declaration_warnings, list_declarations, list_attempt_logs,
 		list_fairness_weights, get_failure, list_failure_types, list_failure_links, explain_sequence, list_halted_sequences, get_expiry,
 		count_expired, list_past_expiry, list_pauses, list_copies, export_tasks, explain_signal, scope_warning, count_waiting,
 		explain_rate,

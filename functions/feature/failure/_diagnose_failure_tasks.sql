@@ -17,10 +17,8 @@ begin
 	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Failure tasks of type %s did not succeed (%s FAILED or LOST), so the failures that they are for remain unhandled.',
 			f.name, sum(f.tasks)) collate "default",
-		format('`pgqueue errors` shows the cause. Fix it and retry them, or discard those that you have handled: %s. '
-			'Unless one key stands for different work each time, discard the duplicates that this skips: %s.',
-			pgqueue._bulk_command('retry', '{FAILED,LOST}', f.name, p_namespace),
-			pgqueue._bulk_command('discard duplicates', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
+		format('`pgqueue errors` shows the cause. Discard the tasks that you have handled yourself. Fix the cause, and retry the rest: %s.',
+			pgqueue._bulk_command('retry', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
 	from (
 		select t.name, 1::bigint as tasks
 		from pgqueue.task_live t

@@ -1,7 +1,8 @@
 {{- $unsuccessful := `('FAILED', 'LOST', 'DISCARDED')` -}}
 -- Decides which tasks are duplicates (Q56): those that are not the newest request of their active key, and their keyless children. It
 -- returns a row for each of the tasks that is FAILED, LOST or DISCARDED and has an active key, or such a parent and no key, in order of ID.
--- A bulk retry that skips duplicates leaves out those with a holder_id or a newer_id.
+-- A bulk retry that skips duplicates leaves out those with a holder_id or a newer_id. Of those, list_duplicates and the recipes of
+-- release 0.45 discard the ones that are not awaited, so that field is true for every duplicate that must be kept.
 --
 -- Go clients repeat the call until at most one row of each key_hash lacks a newer_id. So a child without a key has its ID as its key_hash.
 -- They then follow newer_id to its end. That exists, because newer_id always names a keyed task, and that of a keyed task a newer one.
@@ -18,10 +19,11 @@ declare
 	v_found pgqueue.wait_edge[];
 	v_edges pgqueue.wait_edge[]; -- to the tasks and their ancestors, from their parents and groups
 	v_children jsonb := '{}'::jsonb; -- the unsuccessful, keyless tasks that an unsuccessful parent has spawned
-	v_parents jsonb;
+	v_spawns pgqueue.wait_edge[]; -- to those children, from their parents
+	v_parents pgqueue.duplicate_explanation[];
 	v_keyed pgqueue.duplicate_explanation[];
 	v_replacements jsonb; -- for each duplicate, the task that does its work, or its parent's
-	v_not_respawned jsonb; -- the duplicates whose key's newest task has succeeded without spawning children
+	v_undecided jsonb := '{}'::jsonb; -- the duplicate children whose work may not have been spawned again
 	v_awaited jsonb;
 	v_more jsonb;
 begin
@@ -58,33 +60,17 @@ begin
 	from pgqueue._newer_requests(p_namespace, p_task_ids, v_ancestors, p_now, false) d;
 	v_replacements := coalesce(v_replacements, '{}');
 
-	select jsonb_object_agg(e.task_id, true) into v_parents from unnest(v_edges) e where v_children ? e.awaited_id::text;
-	select coalesce(jsonb_object_agg(k.task_id, true), '{}') into v_not_respawned
-	from unnest(v_keyed) k
-	cross join lateral (select o.status from pgqueue.task o where o.namespace = p_namespace and o.id = k.newer_id limit 1) n
-	left join lateral (
-		select o.task_id from pgqueue.step o
-		where o.namespace = p_namespace and o.task_id = k.newer_id and o.kind = 'CHILDREN' and o.until is null and o.result <> '[]'
-		limit 1
-	) s on true
-	where v_parents ? k.task_id::text and n.status = 'SUCCESSFUL' and s.task_id is null;
-
-	-- A child is a duplicate if all its parents are, because their replacements spawn it again.
-	loop
-		select jsonb_object_agg(c.id, c.replacement) into v_more
-		from (
-			select e.awaited_id as id, min(v_replacements ->> e.task_id::text) as replacement
-			from unnest(v_edges) e
-			where e.kind = 'child' and v_children ? e.awaited_id::text and not v_replacements ? e.awaited_id::text
-			group by e.awaited_id
-			having bool_and(v_replacements ? e.task_id::text and not v_not_respawned ? e.task_id::text)
-		) c;
-		exit when v_more is null;
-		v_replacements := v_replacements || v_more;
-	end loop;
+	v_spawns := array(select e from unnest(v_edges) e where e.kind = 'child' and v_children ? e.awaited_id::text);
+	v_parents := array(
+		select k from unnest(v_keyed) k
+		where v_replacements ? k.task_id::text and (k.task_id in (select e.task_id from unnest(v_spawns) e)) is true);
+	if cardinality(v_parents) > 0 then
+		select v_replacements || c.duplicates, c.undecided into v_replacements, v_undecided
+		from pgqueue._duplicate_children(p_namespace, v_parents, v_spawns, p_task_ids, p_now) c;
+	end if;
 
 	-- A parent that is a duplicate needs its children only if something waits for it in turn.
-	select coalesce(jsonb_object_agg(a.id, true), '{}') into v_awaited
+	select v_undecided || coalesce(jsonb_object_agg(a.id, true), '{}') into v_awaited
 	from (
 		select s.task_id
 		from unnest(p_task_ids || v_ancestors) i (id)

@@ -4,9 +4,12 @@
 -- compensated: it needs ignore_failure_task.
 -- running_id: a failure task that must end first.
 -- parent_id: a task in its sequence that should end first (see _parent_ahead).
+-- retryable: there is none of these obstacles.
+-- discarded: the task is DISCARDED, which is no obstacle.
 create or replace function pgqueue._retry_obstacles(
 	p_namespace text, p_task_id uuid, p_now timestamptz,
-	out impossible boolean, out expired boolean, out compensated boolean, out running_id uuid, out parent_id uuid)
+	out impossible boolean, out expired boolean, out compensated boolean, out running_id uuid, out parent_id uuid,
+	out retryable boolean, out discarded boolean)
 returns record
 language plpgsql
 stable
@@ -21,6 +24,7 @@ begin
 	where t.namespace = p_namespace and t.id = p_task_id;
 	select r.outdated into impossible from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = p_task_id;
 	impossible := impossible is true or (v_task.status in ('FAILED', 'LOST', 'DISCARDED')) is not true;
+	discarded := v_task.status = 'DISCARDED';
 	expired := pgqueue._past_expiry(v_task.expires_at, p_now) is true;
 	if v_task.sequence_key is not null and not impossible then
 		parent_id := pgqueue._parent_ahead(p_namespace, p_task_id, v_task.sequence_key);
@@ -34,5 +38,6 @@ begin
 		running_id := case when v_obstacle = 'running' then v_id end;
 		v_id := v_task.failure_task_id;
 	end loop;
+	retryable := not (impossible or expired or compensated) and parent_id is null;
 end
 $$;

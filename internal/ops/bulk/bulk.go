@@ -34,6 +34,8 @@ type Action struct {
 	resumable bool
 	// edit is set by Edit and Copy, whose calls have the database check Options.Seen.
 	edit *pgqueue.PayloadEdit
+	// onlyDuplicates is set by DiscardDuplicates.
+	onlyDuplicates bool
 	// keyed is set by Reusing.
 	keyed map[pgqueue.TaskID]pgqueue.DuplicateExplanation
 	// check validates the action's arguments. It is optional.

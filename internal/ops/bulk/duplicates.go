@@ -13,19 +13,22 @@ import (
 
 // Duplicates describes the selected tasks whose retry would duplicate another task; see [pgqueue.Client.ExplainDuplicates].
 type Duplicates struct {
-	// Count is their number. Awaited is the number of those that a sequence, group or parent waits for.
-	Count, Awaited int
+	// Count is their number. Two kinds of them are not safe to discard. Awaited counts those with a key that a sequence, group or parent
+	// waits for. Children counts the keyless children that are not known to have been spawned again, or that something waits for.
+	Count, Awaited, Children int
 	// Skipped means that the action leaves them as they are.
 	Skipped bool
 	// Holder is the pending task that holds the key of one of them, if any does.
 	Holder *pgqueue.TaskID
 }
 
-// duplicateReason returns why a task is a duplicate, or "" if it is not. Scripts, such as the runbook's, discard the tasks whose reason ends
-// in "active key", so only that of a duplicate that nothing waits for may.
+// duplicateReason returns why a task is a duplicate, or "" if it is not. Scripts from the runbook of release 0.45 discard the tasks whose
+// reason ends in "active key", so only that of a duplicate that is safe to discard may.
 func duplicateReason(d pgqueue.DuplicateExplanation) string {
 	var reason string
 	switch {
+	case keptChild(d):
+		return "a newer task has had its parent's active key, but this child may still be needed"
 	case d.HolderID != nil:
 		reason = "a pending task holds its active key"
 	case d.NewerID != nil:
@@ -37,6 +40,11 @@ func duplicateReason(d pgqueue.DuplicateExplanation) string {
 		reason += "; a sequence, group or parent still waits for it"
 	}
 	return reason
+}
+
+// keptChild reports whether a task is a keyless child that is a duplicate, but not safe to discard.
+func keptChild(d pgqueue.DuplicateExplanation) bool {
+	return d.KeyHash == d.TaskID && d.NewerID != nil && d.Awaited
 }
 
 // Reusing returns the action with the duplicates that an earlier plan has found, instead of searching again. That plan must retry the same
@@ -67,7 +75,9 @@ func (p *Plan) readDuplicates(ctx context.Context, ids []pgqueue.TaskID) error {
 		if p.keyed[d.TaskID] = d; duplicateReason(d) == "" {
 			continue
 		}
-		if w.Count++; d.Awaited {
+		if w.Count++; keptChild(d) {
+			w.Children++
+		} else if d.Awaited {
 			w.Awaited++
 		}
 		if d.HolderID != nil {

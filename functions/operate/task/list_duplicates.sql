@@ -1,0 +1,35 @@
+create or replace function pgqueue.list_duplicates(
+	task_ids uuid[],
+	namespace text default null)
+returns setof uuid
+language plpgsql
+stable
+parallel unsafe
+security definer
+set search_path = pg_catalog, pg_temp
+{{ template "hot profile" }}
+as $$
+declare
+	v_namespace text := pgqueue._authorized('list_duplicates', list_duplicates.namespace);
+	v_now timestamptz := pgqueue._now();
+	v_id uuid;
+	v_obstacles record;
+	v_retryable uuid[] := '{}'::uuid[];
+begin
+	foreach v_id in array pgqueue._check_repair_ids(list_duplicates.task_ids) loop
+		v_obstacles := pgqueue._retry_obstacles(v_namespace, v_id, v_now);
+		if v_obstacles.retryable and not v_obstacles.discarded then
+			v_retryable := v_retryable || v_id;
+		end if;
+	end loop;
+	return query
+	select d.task_id from pgqueue._explain_duplicates(v_namespace, v_retryable, v_now) d
+	where coalesce(d.holder_id, d.newer_id) is not null and not d.awaited
+	order by d.task_id;
+end
+$$;
+comment on function pgqueue.list_duplicates is
+'Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable leaves them out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a replacement of its parent has spawned a child with the same type and payload. Guarantee Q56 has the details.
+The payloads of tasks with keys are not compared, so do not discard these tasks if you reuse a key for different work, such as tenant:7 for each day''s report.
+It takes no locks. Discard the tasks in the same statement, but retry in a separate one: a statement does not see its own retries, and discard accepts READY tasks.
+task_ids: up to 10000 IDs. namespace: default ''default''. Errors: 22023 bad argument.';
