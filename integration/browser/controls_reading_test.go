@@ -60,6 +60,10 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 // previewsForm checks that a button leads to a confirmation form for the same action and target. It does not submit the form, which
 // useWritingControls tests separately.
 func previewsForm(s *site, _ string, query url.Values) {
+	if query.Get("do") == "discard-duplicates" {
+		s.previewsDuplicates("'{" + strings.Join(query["id"], ",") + "}'")
+		return
+	}
 	s.expect("it asks for confirmation", "document.querySelector('.sure')")
 	sent := s.parse("?" + eval[string](s, "String(new URLSearchParams(new FormData(document.querySelector('.sure').form)))")).Query()
 	for name, values := range query {
@@ -73,11 +77,21 @@ func previewsForm(s *site, _ string, query url.Values) {
 	}
 }
 
+// previewsDuplicates checks that the page offers to discard the duplicates among some tasks. ids is a SQL expression for those tasks.
+func (s *site) previewsDuplicates(ids string) {
+	s.showsValue("select case count(*) when 0 then 'would have no effect' else format('Discard %s task', count(*)) end " +
+		"from pgqueue.list_duplicates(" + ids + ")")
+}
+
 var statusWord = regexp.MustCompile(`[A-Z]{4,}`)
 
 // previewsBulk checks that a bulk action's button leads to a confirmation form for that action. The page must show the number of tasks that
 // match the search and have one of the statuses that the page lists.
 func previewsBulk(s *site, _ string, query url.Values) {
+	if query.Get("do") == "discard-duplicates" {
+		s.previewsDuplicates("(" + findTasks(query, 10000) + ")")
+		return
+	}
 	s.expect("it asks for confirmation", fmt.Sprintf("document.querySelector('.sure')?.form.dataset.action === %q", query.Get("do")))
 	selection := eval[string](s, "document.querySelector('.note code').innerText")
 	query["status"] = statusWord.FindAllString(selection, -1)

@@ -36,6 +36,7 @@ var taskChanges = []struct {
 	{"copy", change{"retrying", map[string]string{"new_payload": `{"order": 7}`, "discard_original": "true", "join_groups": "true"}, "copy_task",
 		`t.status = 'DISCARDED' and exists (select from pgqueue.task c where c.name = t.name and c.status = 'READY' and c.payload = '{"order": 7}')`}},
 	{"discard", change{"ready", nil, "discard", "t.status = 'DISCARDED'"}},
+	{"discard-duplicates", change{"duplicate", nil, "discard", "t.status = 'DISCARDED'"}},
 	{"cancel", change{"running", nil, "cancel", "t.status = 'RUNNING' and t.cancel_requested_at is not null"}},
 	{"force", change{"stuck", nil, "cancel", "t.status = 'DISCARDED'"}},
 	{"signal", change{"failed", map[string]string{"step": "paid", "value": "true", "replace": "true", "resume": "true"}, "retry",

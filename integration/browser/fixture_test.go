@@ -22,6 +22,10 @@ var fixtures = map[string][]string{
 		"select pgqueue.send_signal('paid', '0', ID)", "select pgqueue.await_signal(ID, 1, 'paid', '1 hour')",
 		"select pgqueue.fail(ID, 1, 'card declined', log => to_jsonb('level=INFO msg=<i>charging</i> card=' || chr(8238) || repeat('4242', 50)))",
 	},
+	"duplicate": {
+		enqueue + ", active_key => 'k', max_attempts => 1)", claim, "select pgqueue.fail(ID, 1, 'card declined')",
+		"select pgqueue.enqueue(NAME, queue => NAME, active_key => 'k')",
+	},
 	// The task "compensated" was discarded because a task that it depends on was discarded. Discarding "compensated" enqueued its failure
 	// task, a refund, which has succeeded.
 	"compensated": {

@@ -99,6 +99,37 @@ func TestBrowser_RetrySkipsDuplicates(t *testing.T) {
 	s.checkConsoleEmpty()
 }
 
+// Q56: an outage that is handled with the buttons of its finding runs each order once, and leaves no duplicate FAILED. Discarding takes only
+// the duplicates, also after some of the retried tasks have failed again.
+func TestBrowser_ButtonsOfAnOutage(t *testing.T) {
+	const (
+		send = "select pgqueue.enqueue('mail', active_key => n::text, max_attempts => 1) from generate_series(1, %d) n;"
+		fail = "select pgqueue.fail(id, lease_number, 'refused') from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => %d);"
+		run  = "select pgqueue.complete(id, lease_number) from pgqueue.claim(pgqueue.open_lease('w'), max_tasks => 100)"
+	)
+	s := newSite(t, pgqueueui.Options{AllowWrite: true})
+	press := func(action, label string, changed int) {
+		t.Helper()
+		button := fmt.Sprintf(`a.button[href^="sweeps?do=%s&"]`, action)
+		s.open("/")
+		s.await("the finding offers "+action, fmt.Sprintf("document.querySelector(%q)", button))
+		s.expect("no button discards all tasks", `!document.querySelector('a.button[href*="do=discard&"][href*=FAILED]')`)
+		s.clickThrough(button)
+		s.await("it asks", fmt.Sprintf("document.querySelector('.sure')?.innerText === '%s %d tasks'", label, changed))
+		s.click(".sure")
+		s.shows(fmt.Sprintf("Done: %d changed", changed))
+	}
+	s.exec(fmt.Sprintf(send+fail+send, 40, 40, 5))
+	press("retry", "Retry", 35)
+	s.exec(fmt.Sprintf(fail, 20))
+	press("discard-duplicates", "Discard", 5)
+	press("retry", "Retry", 20)
+	s.exec(run)
+	s.wantTrue("each order ran once", "select (count(*), count(distinct active_key)) = (40, 40) from pgqueue.task where status = 'SUCCESSFUL'")
+	s.wantTrue("no task is left", "select count(*) = 0 from pgqueue.task where status not in ('SUCCESSFUL', 'DISCARDED')")
+	s.checkConsoleEmpty()
+}
+
 // Every page fits both a phone and a desktop screen when the database has failed, stuck and paused tasks, as in an outage. HTML tags in
 // names and error messages are shown as text, and control characters are not shown.
 func TestBrowser_OutagePages(t *testing.T) {

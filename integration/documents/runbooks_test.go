@@ -40,7 +40,18 @@ func enqueueKeys(arguments, count string) string {
 	return "select count(pgqueue.enqueue_unique(" + arguments + ", max_attempts => 1)) from generate_series(1, " + count + ") n;"
 }
 
-var retryCommand = regexp.MustCompile(`pgqueue retry .*--(yes|json)`)
+// dispatcher returns SQL that runs a task with a key. It spawns a keyless mail for each number of a series, and ends with the outcome.
+func dispatcher(series, outcome string) string {
+	return `select pgqueue.enqueue('dispatch', queue => 'outbox', active_key => 'outbox', max_attempts => 1);
+		create temporary table run as select id, lease_number from pgqueue.claim(pgqueue.open_lease('w', '1 hour'), '{outbox}');
+		select from run, pgqueue.spawn_children(id, lease_number, 'mails', (
+			select jsonb_agg(jsonb_build_object('task_name', 'send_mail', 'queue', 'mail', 'payload', n, 'max_attempts', 1))
+			from generate_series(` + series + `) n));
+		select pgqueue.` + outcome + ` from run;
+		drop table run;`
+}
+
+var retryCommand = regexp.MustCompile(`pgqueue retry .*--yes`)
 
 // Each recipe of both runbooks runs beside held keys, and beside failures of another queue and type with the same errors.
 func TestQ56_Runbooks(t *testing.T) {
@@ -74,6 +85,11 @@ func TestQ56_Runbooks(t *testing.T) {
 			heading: "Handle an outage", want: 600, kept: 5,
 			incident: enqueueKeys("'send_mail', queue => 'mail', active_key => n::text, sequence_key => n::text", "2") + failAll("connection refused") +
 				refused + "update pgqueue.task set expires_at = now() where active_key in ('3', '4', '5');" + mail,
+		},
+		"a dispatcher whose next run spawns other children": {
+			heading: "Handle an outage", want: 20, kept: 1, // the dispatcher is in another queue
+			incident: dispatcher("1, 20", "fail(id, lease_number, 'connection refused')") + failAll("connection refused") +
+				dispatcher("16, 20", "complete(id, lease_number)"),
 		},
 		"bad payloads": {
 			heading: "Bad payload", incident: explicit + derived + failAll("unknown currency") + explicit +
@@ -124,8 +140,8 @@ func TestQ56_Remedies(t *testing.T) {
 	t.Parallel()
 	// Each prints the commands that retry and discard, and runs them.
 	for language, follow := range map[string]string{
-		"sql": "select m[1] from pgqueue.diagnose(namespace => 'shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_retryable' \\gexec\n",
-		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`[^`]*skip-duplicates[^`]*' | sed 's/`//; s/duplicates$/& --yes/' | bash -e\n",
+		"sql": "select m[1] from pgqueue.diagnose(namespace => 'shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_(retryable|duplicates)' \\gexec\n",
+		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`pgqueue [^`]*-duplicates' | sed 's/`//; s/$/ --yes/' | bash -e\n",
 	} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
@@ -150,7 +166,7 @@ func TestQ56_Remedies(t *testing.T) {
 	}
 }
 
-// The remedy that discards duplicates asks for no confirmation, so it must do nothing else.
+// The remedy's second step can be taken alone.
 func TestQ56_DiscardRemedyRetriesNothing(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -159,14 +175,44 @@ func TestQ56_DiscardRemedyRetriesNothing(t *testing.T) {
 	conn := r.db.Conn(t)
 	const mail = "'send_mail', active_key => n::text"
 	execute(t, conn, enqueueKeys(mail, "10")+failAll("down")+enqueueKeys(mail, "4"))
-	const warns = "select bool_and(remedy like '%nless one key stands for different work%') from pgqueue.diagnose() where remedy ~ 'list_retryable'"
+	const warns = "select bool_and(remedy like '%If you reuse a key for different work%') from pgqueue.diagnose() where remedy ~ 'list_retryable'"
 	if !value[bool](t, conn, warns) {
 		t.Error("the remedy does not say when it would lose work")
 	}
-	r.do(t, block{line: 1, language: "sh", text: "{ pgqueue doctor || true; } | grep -o '[^`]*xargs[^`]*' | bash -e\n"})
+	r.do(t, block{line: 1, language: "sh", text: "{ pgqueue doctor || true; } | grep -o 'pgqueue discard [^`]*--duplicates' | sed 's/$/ --yes/' | bash -e\n"})
 	for status, want := range map[string]int{"READY": 4, "DISCARDED": 4, "FAILED": 6} {
 		if got := value[int](t, conn, countTasks+" where status = '"+status+"'"); got != want {
 			t.Errorf("%d tasks are %s, want %d", got, status, want)
+		}
+	}
+}
+
+// Without the option, the SQL recipes retry every task, and must not discard the same ones.
+func TestQ56_RecipesWithoutSkipping(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	recipes := map[string]string{}
+	for _, function := range []string{"list_retryable", "list_errors"} {
+		parts := strings.Split(read(t, "docs/sql/"+function+".sql"), exampleBegins)
+		recipes[function] = strings.ReplaceAll(parts[len(parts)-1], "error => 'connection refused by # port #', ", "")
+	}
+	for _, heading := range []string{"Handle an outage", "Bad payload", "Missing or wrong signal"} {
+		for _, b := range section(t, "docs/operate/runbook-sql.md", heading) {
+			if strings.Contains(b.text, "list_retryable") || strings.Contains(b.text, "list_duplicates") {
+				recipes[heading] += b.text
+			}
+		}
+	}
+	for _, name := range []string{"order", "convert"} {
+		send := enqueueKeys("'"+name+"', '{\"currency\": \"euro\"}', queue => 'mail', active_key => n::text", "3")
+		execute(t, conn, strings.Repeat(send+failAll("connection refused, unknown currency, decode signal"), 2))
+	}
+	for name, recipe := range recipes {
+		recipe = strings.ReplaceAll(recipe, ", skip_duplicates => true", "")
+		retried, discarded := effect(t, conn, recipe, countTasks+" where status = 'READY'"), effect(t, conn, recipe, countTasks+" where status = 'DISCARDED'")
+		if retried < 6 || discarded > 0 {
+			t.Errorf("%s retries %d tasks and discards %d, want at least 6 and none", name, retried, discarded)
 		}
 	}
 }

@@ -64,7 +64,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "child skipped although a parent needs it",
-		Edits: []Edit{{"_explain_duplicates", "bool_and(", "bool_or("}},
+		Edits: []Edit{{"_duplicate_children", "bool_and(v_parents", "bool_or(v_parents"}},
 		Tests: "TestQ56_SkipsDuplicates",
 	},
 	{
@@ -76,6 +76,21 @@ var repairs = []Mutation{
 		Name:  "awaited duplicate skipped silently",
 		Edits: []Edit{{"_explain_duplicates", "e.kind = 'child' and v_replacements ? e.task_id::text", "e.kind = 'child'"}},
 		Tests: "TestQ56_WarnsOfAwaitedDuplicates",
+	},
+	{
+		Name:  "child discarded for another payload",
+		Edits: []Edit{{"_duplicate_children", ", pgqueue._comparable(o.payload)", ""}},
+		Tests: "TestQ56_ChildOfDuplicate",
+	},
+	{
+		Name:  "child discarded before it is spawned again",
+		Edits: []Edit{{"_explain_duplicates", "select v_undecided || ", "select "}},
+		Tests: "TestQ56_Model",
+	},
+	{
+		Name:  "duplicate of a discarded task discarded",
+		Edits: []Edit{{"list_duplicates", " and not v_obstacles.discarded", ""}},
+		Tests: "TestQ56_ListsOnlyWhatIsSafeToDiscard",
 	},
 	{
 		Name:  "claims ignore pauses",

@@ -24,6 +24,10 @@ type ledgerTask struct {
 	// request is the number of the request whose payload the task has.
 	request int
 	parent  *ledgerTask
+	// item is a child's payload.
+	item int
+	// dispatches means that the task spawns a random choice of children, and not always the same one.
+	dispatches bool
 	// generations is how many levels of descendants the task spawns when it next runs.
 	generations int
 	status      gen.TaskStatus
@@ -36,7 +40,15 @@ func (k *ledgerTask) is(statuses ...gen.TaskStatus) bool {
 }
 
 func (k *ledgerTask) String() string {
-	return fmt.Sprintf("{request %d, key %q, %s, pruned %t, parent %v}", k.request, k.key, k.status, k.pruned, k.parent)
+	return fmt.Sprintf("{request %d, key %q, item %d, %s, pruned %t, parent %v}", k.request, k.key, k.item, k.status, k.pruned, k.parent)
+}
+
+// work names what the task is for.
+func (k *ledgerTask) work() string {
+	if k.parent == nil {
+		return k.key
+	}
+	return fmt.Sprint(k.parent.work(), "/", k.item)
 }
 
 // outages plays a random history in one namespace, and keeps a ledger of its tasks.
@@ -48,7 +60,9 @@ type outages struct {
 	tasks  []*ledgerTask
 	byID   map[uuid.UUID]*ledgerTask
 
-	requests, revived, skipped int
+	requests int
+	// counts has how often each decision was tested.
+	counts map[string]int
 }
 
 func (o *outages) add(k *ledgerTask) {
@@ -66,7 +80,9 @@ func (o *outages) some(share float64, statuses ...gen.TaskStatus) []*ledgerTask 
 // request enqueues about half of the keys.
 func (o *outages) request(t *testing.T) {
 	t.Helper()
-	for _, k := range []ledgerTask{{key: "plain"}, {key: "latest", latest: true}, {key: "parent", generations: 2}} {
+	for _, k := range []ledgerTask{
+		{key: "plain"}, {key: "latest", latest: true}, {key: "parent", generations: 2}, {key: "dispatcher", generations: 2, dispatches: true},
+	} {
 		if o.random.IntN(2) == 0 {
 			continue
 		}
@@ -93,10 +109,7 @@ func (o *outages) work(t *testing.T) {
 	}
 	for _, k := range o.some(0.8, gen.TaskStatusRunning) {
 		if k.generations > 0 {
-			id := Value[uuid.UUID](t, o.Pool, `select task_id from pgqueue.spawn_children($1, $2, 'parts',
-				'[{"task_name": "part", "max_attempts": 1}]', namespace => $3)`, k.id, k.leaseNumber, o.NS)
-			o.add(&ledgerTask{id: id, parent: k, generations: k.generations - 1})
-			k.generations = 0
+			o.spawn(t, k)
 		}
 		outcome := "pgqueue.fail($1, $2, 'refused', namespace => $3)"
 		if o.random.IntN(4) == 0 {
@@ -105,6 +118,21 @@ func (o *outages) work(t *testing.T) {
 		Exec(t, o.Pool, "select "+outcome, k.id, k.leaseNumber, o.NS)
 		k.status = o.Task(t, k.id).Status
 	}
+}
+
+// spawn gives a running task its children, each in a step of its own.
+func (o *outages) spawn(t *testing.T, k *ledgerTask) {
+	t.Helper()
+	items := []int{0}
+	if k.dispatches {
+		items = o.random.Perm(3)[:o.random.IntN(3)]
+	}
+	for _, item := range items {
+		id := Value[uuid.UUID](t, o.Pool, `select task_id from pgqueue.spawn_children($1, $2, $3::text, $4::text::jsonb, namespace => $5)`,
+			k.id, k.leaseNumber, fmt.Sprint("part ", item), fmt.Sprintf(`[{"task_name": "part", "payload": %d, "max_attempts": 1}]`, item), o.NS)
+		o.add(&ledgerTask{id: id, parent: k, item: item, generations: k.generations - 1, dispatches: k.dispatches})
+	}
+	k.generations = 0
 }
 
 // prune deletes the successful tasks, whose retention is the shortest.
@@ -131,10 +159,40 @@ func (o *outages) interfere(t *testing.T) {
 	}
 }
 
+// replaces reports whether other takes the place of the parent k, or has done so.
+func replaces(other, k *ledgerTask) bool {
+	if other.pruned || other.work() != k.work() {
+		return false
+	}
+	if k.parent != nil {
+		return replaces(other.parent, k.parent)
+	}
+	return other.request > k.request || other.is(gen.TaskStatusReady, gen.TaskStatusRunning)
+}
+
+// respawned reports whether a replacement of a child's parent has spawned the child again.
+func (o *outages) respawned(k *ledgerTask, selected []*ledgerTask) bool {
+	return slices.ContainsFunc(o.tasks, func(other *ledgerTask) bool {
+		return replaces(other, k) && (!other.is(gen.TaskStatusDiscarded) || slices.Contains(selected, other))
+	})
+}
+
+// passedOver reports whether a replacement of a child's parent has succeeded, and all children of the replacements can be compared.
+func (o *outages) passedOver(k *ledgerTask) bool {
+	return slices.ContainsFunc(o.tasks, func(p *ledgerTask) bool { return replaces(p, k.parent) && p.is(gen.TaskStatusSuccessful) }) &&
+		!slices.ContainsFunc(o.tasks, func(c *ledgerTask) bool { return c.pruned && c.parent != nil && replaces(c.parent, k.parent) })
+}
+
+// isSafeToDiscard applies Q56 to a FAILED task of the ledger, or to an ancestor of one.
+func (o *outages) isSafeToDiscard(k *ledgerTask) bool {
+	return o.isDuplicate(k, nil) && (k.parent == nil || o.respawned(k, nil) && o.isSafeToDiscard(k.parent))
+}
+
 // isDuplicate applies Q56 to the ledger.
 func (o *outages) isDuplicate(k *ledgerTask, selected []*ledgerTask) bool {
 	if k.parent != nil {
-		return k.parent.is(gen.TaskStatusFailed, gen.TaskStatusDiscarded) && o.isDuplicate(k.parent, selected)
+		return k.parent.is(gen.TaskStatusFailed, gen.TaskStatusDiscarded) && o.isDuplicate(k.parent, selected) &&
+			(o.respawned(k, selected) || !o.passedOver(k))
 	}
 	return slices.ContainsFunc(o.tasks, func(other *ledgerTask) bool {
 		newer := other.request > k.request
@@ -156,6 +214,9 @@ func (o *outages) retry(t *testing.T, page []*ledgerTask) {
 	duplicate := map[*ledgerTask]bool{}
 	for _, k := range page {
 		ids, duplicate[k] = append(ids, k.id), o.isDuplicate(k, page)
+		if k.parent != nil && !duplicate[k] && k.parent.is(gen.TaskStatusFailed) && o.isDuplicate(k.parent, page) {
+			o.counts["revived child of a duplicate"]++
+		}
 	}
 	record := func(k *ledgerTask, revived bool) {
 		if revived == duplicate[k] {
@@ -163,9 +224,9 @@ func (o *outages) retry(t *testing.T, page []*ledgerTask) {
 		}
 		if revived {
 			k.status = gen.TaskStatusReady
-			o.revived++
+			o.counts["revived"]++
 		} else {
-			o.skipped++
+			o.counts["skipped"]++
 		}
 	}
 	if o.random.IntN(4) > 0 {
@@ -180,7 +241,7 @@ func (o *outages) retry(t *testing.T, page []*ledgerTask) {
 	NoError(t, err)
 	totals, err := plan.Apply(t.Context(), bulk.Options{OnResult: func(r bulk.Result) error {
 		k := o.byID[r.ID]
-		duplicate[k] = duplicate[k] || o.isDuplicate(k, nil) // it is checked again just before its retry
+		duplicate[k] = duplicate[k] || k.parent == nil && o.isDuplicate(k, nil) // its own key is checked again just before its retry
 		record(k, r.Outcome == bulk.Changed)
 		return r.Err
 	}})
@@ -189,8 +250,72 @@ func (o *outages) retry(t *testing.T, page []*ledgerTask) {
 	}
 }
 
-// step makes one random move. A retry selects some of the unsuccessful tasks, as a search for one cause does, and takes them in any order
-// and page size. The application and the workers may continue between its pages.
+// discard discards the duplicates of one page, in one of three ways, and compares the result with the ledger.
+func (o *outages) discard(t *testing.T, page []*ledgerTask) {
+	t.Helper()
+	var ids []uuid.UUID
+	var want []*ledgerTask
+	for _, k := range page {
+		if ids = append(ids, k.id); k.is(gen.TaskStatusFailed) && o.isSafeToDiscard(k) {
+			want = append(want, k)
+		} else if k.is(gen.TaskStatusFailed) && o.isDuplicate(k, nil) {
+			o.counts["kept child"]++
+		}
+	}
+	switch o.random.IntN(3) {
+	case 0:
+		Exec(t, o.Pool, "select pgqueue.discard(id, $2) from pgqueue.list_duplicates($1::uuid[], $2::text) id", uuid.UUIDs(ids).Strings(), o.NS)
+	case 1:
+		applyBulk(t, o.Env, bulk.DiscardDuplicates(), ids, func() {})
+	default: // the recipe of release 0.45
+		Exec(t, o.Pool, `select pgqueue.discard(task_id, $2) from pgqueue.explain_duplicates(array(select pgqueue.list_retryable(array(
+				select id from pgqueue.list_tasks($1::uuid[], $2::text) where status = 'FAILED'), $2)), $2)
+			where coalesce(holder_id, newer_id) is not null and not awaited`, uuid.UUIDs(ids).Strings(), o.NS)
+	}
+	for _, k := range want {
+		k.status = gen.TaskStatusDiscarded
+	}
+	o.compareStatuses(t)
+	for _, k := range want {
+		if o.counts["discarded"]++; k.parent != nil {
+			o.counts["discarded child"]++
+		}
+		if !slices.ContainsFunc(o.tasks, func(other *ledgerTask) bool {
+			return other.work() == k.work() && !other.pruned && !other.is(gen.TaskStatusDiscarded)
+		}) {
+			t.Errorf("%v was the only task for its work\nledger: %v", k, o.tasks)
+		}
+	}
+}
+
+// decline previews both steps, and applies neither.
+func (o *outages) decline(t *testing.T, page []*ledgerTask) {
+	t.Helper()
+	var ids []uuid.UUID
+	for _, k := range page {
+		ids = append(ids, k.id)
+	}
+	for _, action := range []bulk.Action{skipDuplicates(), bulk.DiscardDuplicates()} {
+		plan, err := bulk.Prepare(t.Context(), o.Client(t), action, ids)
+		NoError(t, err)
+		NoError(t, ErrorOf(plan.Preview(t.Context(), 0, nil)))
+	}
+	o.compareStatuses(t)
+}
+
+func (o *outages) compareStatuses(t *testing.T) {
+	t.Helper()
+	got := Value[map[uuid.UUID]gen.TaskStatus](t, o.Pool, "select jsonb_object_agg(id, status) from pgqueue.task_view where namespace = $1", o.NS)
+	for _, k := range o.tasks {
+		if !k.pruned && got[k.id] != k.status {
+			t.Errorf("the status is %s for %v\nledger: %v", got[k.id], k, o.tasks)
+		}
+	}
+}
+
+// step makes one random move. An operator selects some of the unsuccessful tasks, as a search for one cause does, and takes them in any
+// order and page size. They may leave out, decline, repeat or swap the two steps. The application and the workers may continue between
+// the pages.
 func (o *outages) step(t *testing.T, clock Clock) {
 	t.Helper()
 	clock.Forward(t, time.Second)
@@ -208,33 +333,37 @@ func (o *outages) step(t *testing.T, clock Clock) {
 		o.interfere(t)
 	default:
 		selected := slices.Concat(o.some(0.6, gen.TaskStatusFailed), o.some(0.2, gen.TaskStatusDiscarded))
-		for page := range slices.Chunk(selected, []int{1, 3, 100}[o.random.IntN(3)]) {
-			if o.retry(t, page); o.random.IntN(4) == 0 {
-				clock.Forward(t, time.Second)
-				o.request(t)
-				o.work(t)
+		for _, step := range [][]func(*testing.T, []*ledgerTask){
+			{o.retry, o.discard}, {o.retry}, {o.discard}, {o.decline, o.discard}, {o.discard, o.retry}, {o.retry, o.retry, o.discard, o.discard},
+		}[o.random.IntN(6)] {
+			selected = slices.DeleteFunc(selected, func(k *ledgerTask) bool { return !k.is(gen.TaskStatusFailed, gen.TaskStatusDiscarded) })
+			for page := range slices.Chunk(selected, []int{1, 3, 100}[o.random.IntN(3)]) {
+				if step(t, page); o.random.IntN(8) == 0 {
+					clock.Forward(t, time.Second)
+					o.request(t)
+					o.work(t)
+				}
 			}
 		}
 	}
 }
 
-// In random outages, a retry that skips duplicates revives exactly the tasks that the application's own ledger says it should.
+// In random outages, the two steps revive and discard exactly the tasks that the application's own ledger says they should.
 func TestQ56_Model(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e, clock := NewClockEnv(t)
-	var revived, skipped int
+	counts := map[string]int{}
 	for history := range slow.Size(4, 40) {
 		t.Run(strconv.Itoa(history), func(t *testing.T) {
-			o := &outages{Env: e.NewNamespace(), random: slow.Rand(t, history), byID: map[uuid.UUID]*ledgerTask{}}
+			o := &outages{Env: e.NewNamespace(), random: slow.Rand(t, history), byID: map[uuid.UUID]*ledgerTask{}, counts: counts}
 			o.lease = o.Lease(t, time.Hour)
 			for step := 0; step < 40 && !t.Failed(); step++ {
 				o.step(t, clock)
 			}
-			revived, skipped = revived+o.revived, skipped+o.skipped
 		})
 	}
-	if t.Logf("%d tasks were revived, and %d skipped", revived, skipped); revived == 0 || skipped == 0 {
+	if t.Log(counts); counts["revived"] == 0 || counts["skipped"] == 0 || counts["discarded"] == 0 {
 		t.Error("the histories do not test the rule")
 	}
 	CheckInvariants(t, e.Pool)

@@ -198,8 +198,10 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 	} {
 		cases[name+" in SQL"] = func(t *testing.T, e *Env) {
 			selected, want := build(t, e)
-			if warnings := retryInSQL(t, e, selected, true); warnings != "" {
-				t.Errorf("it warns: %s", warnings)
+			// Only in this case is a child skipped whose parent's replacement has yet to run.
+			warns := name == "a child whose window has ended"
+			if warnings := retryInSQL(t, e, selected, true); (warnings != "") != warns {
+				t.Errorf("the warnings are %q", warnings)
 			}
 			wantReady(t, e, want...)
 		}
@@ -270,7 +272,7 @@ func TestQ56_ExplainsOnce(t *testing.T) {
 	}
 }
 
-// The recipes discard by these reasons.
+// The recipes of release 0.45 discard by these reasons.
 func TestQ56_DryRunListsReasons(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -378,16 +380,17 @@ func TestQ56_ChildIsAwaitedWithItsParent(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	e := NewEnv(t)
-	for members, want := range map[string]bool{`"active_key": "1"`: false, `S, "active_key": "2"`: true} {
+	for _, c := range []struct {
+		key, sequence string
+		want          bool
+	}{{`"active_key": "1"`, "", false}, {`"active_key": "2"`, "S, ", true}} {
+		members, want := c.sequence+c.key, c.want
 		_, child := failParent(t, e, members, `{"task_name": "part"}`)
 		e.Settle(t, child, gen.TaskStatusFailed)
-		holders := enqueueKeys(t, e, 2)
+		failParent(t, e, c.key, `{"task_name": "part", "queue": "idle"}`)
 		found, err := e.Client(t).ExplainDuplicates(t.Context(), []uuid.UUID{child})
 		if NoError(t, err); len(found) != 1 || found[0].NewerID == nil || found[0].Awaited != want {
 			t.Errorf("the child of {%s} is %s, want a duplicate with awaited %t", members, Show(found), want)
-		}
-		for _, id := range holders {
-			e.Discard(t, e.Pool, id)
 		}
 	}
 }

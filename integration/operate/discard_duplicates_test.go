@@ -1,0 +1,253 @@
+package operate_test
+
+import (
+	"fmt"
+	"html"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/pgqueue/pgqueue/gen"
+	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/envelope"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
+	"github.com/pgqueue/pgqueue/internal/slow"
+	"github.com/pgqueue/pgqueue/pgqueue/pgqueueui"
+)
+
+func wantDiscarded(t *testing.T, e *Env, want ...uuid.UUID) {
+	t.Helper()
+	got := Value[[]uuid.UUID](t, e.Pool, "select array_agg(id) from pgqueue.task_view where namespace = $1 and status = 'DISCARDED'", e.NS)
+	if len(got) != len(want) || slices.ContainsFunc(want, func(id uuid.UUID) bool { return !slices.Contains(got, id) }) {
+		t.Errorf("the DISCARDED tasks are %v, want %v", got, want)
+	}
+}
+
+// dispatch runs a task with the key 1, which spawns a child with each payload and ends with a status. The children stay READY, in a queue
+// of their own.
+func dispatch(t *testing.T, e *Env, status gen.TaskStatus, childType string, payloads ...string) (children []uuid.UUID) {
+	t.Helper()
+	items := make([]string, len(payloads))
+	for i, payload := range payloads {
+		items[i] = fmt.Sprintf(`{"task_name": %q, "payload": %s, "queue": "mail", "max_attempts": 1}`, childType, payload)
+	}
+	parent := e.Claim(t, e.Pool, e.Lease(t, time.Hour), enqueueKeys(t, e, 1)[0])
+	children = e.SpawnItems(t, parent, strings.Join(items, ","))
+	if status == gen.TaskStatusSuccessful {
+		e.Complete(t, e.Pool, parent)
+	} else if status == gen.TaskStatusFailed {
+		e.Fail(t, e.Pool, parent, status)
+	}
+	return children
+}
+
+// failMail is dispatch for a parent that fails with its only child, whose payload is 1. It returns the child.
+func failMail(t *testing.T, e *Env) uuid.UUID {
+	t.Helper()
+	child := dispatch(t, e, gen.TaskStatusFailed, "mail", "1")[0]
+	e.Fail(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), child, "mail"), gen.TaskStatusFailed)
+	return child
+}
+
+// Each case replaces the parent of a failed child, whose payload is 1 unless the case has another.
+func TestQ56_ChildOfDuplicate(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	const retried, discarded, kept = gen.TaskStatusReady, gen.TaskStatusDiscarded, gen.TaskStatusFailed
+	const succeeds, fails, runs = gen.TaskStatusSuccessful, gen.TaskStatusFailed, gen.TaskStatusRunning
+	spawns := func(status gen.TaskStatus, childType string, payloads ...string) func(*testing.T, *Env) {
+		return func(t *testing.T, e *Env) { dispatch(t, e, status, childType, payloads...) }
+	}
+	sealed := func(data string, digest byte) string { return string(envelope.New("k1", []byte{digest}, []byte(data))) }
+	cases := map[string]func(*testing.T, *Env){}
+	for name, c := range map[string]struct {
+		payload string
+		replace func(*testing.T, *Env)
+		want    gen.TaskStatus
+	}{
+		"not started":              {replace: func(t *testing.T, e *Env) { enqueueKeys(t, e, 1) }, want: kept},
+		"running with others":      {replace: spawns(runs, "mail", "2"), want: kept},
+		"running with the same":    {replace: spawns(runs, "mail", "2", "1"), want: discarded},
+		"failed with others":       {replace: spawns(fails, "mail", "2"), want: kept},
+		"failed with the same":     {replace: spawns(fails, "mail", "1"), want: discarded},
+		"succeeded with others":    {replace: spawns(succeeds, "mail", "2"), want: retried},
+		"succeeded with the same":  {replace: spawns(succeeds, "mail", "1"), want: discarded},
+		"same payload, other type": {replace: spawns(succeeds, "text", "1"), want: retried},
+		"same encoded payload":     {payload: sealed("a", 1), replace: spawns(succeeds, "mail", sealed("b", 1)), want: discarded},
+		"other encoded payload":    {payload: sealed("a", 1), replace: spawns(succeeds, "mail", sealed("b", 2)), want: retried},
+		"the same in an earlier run": {want: discarded, replace: func(t *testing.T, e *Env) {
+			dispatch(t, e, succeeds, "mail", "1")
+			e.ArchiveAll(t)
+			dispatch(t, e, succeeds, "mail", "2")
+		}},
+		"the same was discarded": {want: retried, replace: func(t *testing.T, e *Env) {
+			e.Discard(t, e.Pool, dispatch(t, e, succeeds, "mail", "1")[0])
+		}},
+		"the same was deleted": {want: kept, replace: func(t *testing.T, e *Env) {
+			again := dispatch(t, e, succeeds, "mail", "1")[0]
+			e.Complete(t, e.Pool, e.Claim(t, e.Pool, e.Lease(t, time.Hour), again, "mail"))
+			Exec(t, e.Pool, "select pgqueue.set_retention(retention => '0', task_name => 'mail', namespace => $1)", e.NS)
+			Exec(t, e.Pool, "select pgqueue.prune(namespace => $1)", e.NS)
+			if n := e.CountStatus(t, succeeds); n != 1 {
+				t.Fatalf("%d successful tasks are left, want only the parent", n)
+			}
+		}},
+	} {
+		cases[name] = func(t *testing.T, e *Env) {
+			child := []uuid.UUID{failMail(t, e)}
+			if c.payload != "" { // the test's worker could not have claimed an encoded task
+				Exec(t, e.Pool, "update pgqueue.task set payload = $3::text::jsonb where namespace = $1 and id = $2", e.NS, child[0], c.payload)
+			}
+			c.replace(t, e)
+			applyBulk(t, e, bulk.DiscardDuplicates(), child, func() {})
+			if warnings := retryInSQL(t, e, child, true); c.want != discarded && strings.Contains(warnings, "may still be needed") != (c.want == kept) {
+				t.Errorf("the warnings are %q", warnings)
+			}
+			e.WantStatus(t, child[0], c.want)
+		}
+	}
+	Scenarios(t, cases)
+}
+
+func TestQ56_ListsOnlyWhatIsSafeToDiscard(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t)
+	var all []uuid.UUID
+	add := func(members string, status gen.TaskStatus) uuid.UUID {
+		id := sendItems(t, e, members)[0]
+		e.Settle(t, id, status)
+		all = append(all, id)
+		return id
+	}
+	want := []uuid.UUID{add(`"active_key": "1"`, gen.TaskStatusLost), add(`"active_key": "2"`, gen.TaskStatusFailed)}
+	add(`"active_key": "3"`, gen.TaskStatusDiscarded)
+	add(`S, "active_key": "4"`, gen.TaskStatusFailed)
+	expired := add(`"active_key": "5", "expires_after": "1 hour"`, gen.TaskStatusFailed)
+	Exec(t, e.Pool, "update pgqueue.task set expires_at = '2000-01-01' where namespace = $1 and id = $2", e.NS, expired)
+	add("", gen.TaskStatusFailed)
+	// A DISCARDED task does not replace an older one, even if both are passed.
+	add(`"active_key": "alone"`, gen.TaskStatusFailed)
+	add(`"active_key": "alone"`, gen.TaskStatusDiscarded)
+	got, err := e.Client(t).ListDuplicates(t.Context(), slices.Concat(all, all, enqueueKeys(t, e, 5), []uuid.UUID{uuid.New()}))
+	slices.SortFunc(want, func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) })
+	if NoError(t, err); !slices.Equal(got, want) {
+		t.Errorf("it lists %v, want %v", got, want)
+	}
+}
+
+func TestQ56_ChangeAfterThePreviewOfADiscard(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t)
+	failed, holders := failKeys(t, e, 4), enqueueKeys(t, e, 4)
+	plan, err := bulk.Prepare(t.Context(), e.Client(t), bulk.DiscardDuplicates(), failed)
+	NoError(t, err)
+	if preview, err := plan.Preview(t.Context(), 0, nil); err != nil || preview.Fit != 4 {
+		t.Fatalf("the preview is %+v: %v", preview, err)
+	}
+	e.Discard(t, e.Pool, holders[1])
+	e.Retry(t, e.Pool, failed[2])
+	retryLast := sync.OnceFunc(func() { e.Retry(t, e.Pool, failed[3]) })
+	var reasons []string
+	NoError(t, ErrorOf(plan.Apply(t.Context(), bulk.Options{OnResult: func(r bulk.Result) error {
+		retryLast()
+		reasons = append(reasons, r.Reason)
+		return r.Err
+	}})))
+	if want := []string{"", "it is not a duplicate that is safe to discard", "it is READY", "it is READY"}; !slices.Equal(reasons, want) {
+		t.Errorf("the reasons are %q, want %q", reasons, want)
+	}
+	wantDiscarded(t, e, failed[0], holders[1])
+}
+
+func TestQ56_DiscardInCLI(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	failed := failKeys(t, e, 3)
+	failKeys(t, e, 3) // the newest matches are no duplicates
+	s.Fails(t, 2, "", "pass IDs or a filter", "discard", "--duplicates", failed[0].String())
+	s.Fails(t, 2, "", "discard --duplicates applies to FAILED or LOST tasks, not READY", "discard", "--duplicates", "--status", "READY")
+	WantInOutput(t, s.OnTerminal(t, "n\n", "discard", "--duplicates"), "keeping 3 matching tasks", "Discard 3 tasks?", "nothing was done")
+	if list := s.Run(t, "", "discard", "--duplicates", "--dry-run", "--json"); strings.Count(list, "\n") != 3 {
+		t.Errorf("it lists %s", list)
+	}
+	wantDiscarded(t, e)
+
+	WantInOutput(t, s.Run(t, "", "discard", "--duplicates", "--active-key", "2", "--limit", "1", "--yes"), "1 DISCARDED")
+	wantDiscarded(t, e, failed[1])
+	WantInOutput(t, s.Run(t, "", "audit", "--json"), "--active-key 2 --limit 1 --duplicates")
+	for range 2 {
+		s.Run(t, "", "discard", "--duplicates", "--yes")
+		wantDiscarded(t, e, failed...)
+	}
+}
+
+// Scripts from release 0.45 discard the tasks whose reason ends in "active key".
+func TestQ56_SaysWhatToDoWithKeptChildren(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	child := failMail(t, e)
+	enqueueKeys(t, e, 1)
+	s.Fails(t, 0, "", "1 skipped child task may still be needed. Repeat this command", "retry", "--name", "mail", "--skip-duplicates", "--yes")
+	WantInOutput(t, s.Run(t, "", "retry", "--name", "mail", "--skip-duplicates", "--dry-run", "--json"), `but this child may still be needed"`)
+	e.UI(t, pgqueueui.Options{AllowWrite: true}).Get(t, "/operate?do=retry&id="+child.String(), http.StatusOK,
+		"1 of the skipped children may still be needed")
+}
+
+func TestQ56_DiscardInUI(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t, RealClock)
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	failed, holders := failKeys(t, e, 4), enqueueKeys(t, e, 3)
+	narrowed := func(page string) string {
+		t.Helper()
+		link := regexp.MustCompile(`href="([^"]*)" id="only-duplicates"`).FindStringSubmatch(page)
+		if link == nil {
+			t.Fatalf("the form does not offer the duplicates: %s", page)
+		}
+		return "/" + html.UnescapeString(link[1])
+	}
+	selected := url.Values{"do": {"discard"}, "id": {failed[0].String(), failed[3].String()}}
+	site.Get(t, narrowed(site.Get(t, "/operate?"+selected.Encode(), http.StatusOK, "Discard 2 tasks?")), http.StatusOK,
+		"Discard 1 task?", "Not eligible because it is not a duplicate")
+	selected.Set("do", "discard-duplicates")
+	site.Send(t, http.MethodPost, "/operate", selected, nil)
+	wantDiscarded(t, e, failed[0])
+
+	all := site.Send(t, http.MethodGet, "/sweeps?do=discard&name=send", nil, nil).RedirectPath(t)
+	path := site.Send(t, http.MethodGet, narrowed(site.GetWhenLoaded(t, all, "Discard 6 tasks?").Text), nil, nil).RedirectPath(t)
+	site.GetWhenLoaded(t, path, "Discard 2 tasks?", "only duplicates", "tenant:7")
+	e.Discard(t, e.Pool, holders[2])
+	site.Send(t, http.MethodPost, path, url.Values{}, nil)
+	site.GetWhenLoaded(t, path, "Done: 1 changed, 1 skipped")
+	wantDiscarded(t, e, failed[0], failed[1], holders[2])
+}
+
+// Released web UIs offer a button that discards every task of a statement's search if it calls discard, and released CLIs print such a
+// command if it begins with that call. These are their patterns.
+func TestQ56_ReleasesFindNoDiscardInRemedies(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t, RealClock)
+	Exec(t, e.Pool, "select pgqueue.declare_task('send', namespace => $1), pgqueue.declare_task('order', on_failure => 'send', namespace => $1)", e.NS)
+	failKeys(t, e, 5)
+	remedies := Value[[]string](t, e.Pool,
+		"select array_agg(remedy order by description like 'Failure tasks%') from pgqueue.diagnose(namespace => $1) where check_name = 'failures'", e.NS)
+	if len(remedies) != 2 || !strings.Contains(remedies[0], "list_duplicates") || strings.Contains(remedies[1], "list_duplicates") {
+		t.Fatalf("the remedies are %q, want a discard for the failed tasks but none for the failure tasks", remedies)
+	}
+	if call := regexp.MustCompile("pgqueue\\.(discard|discard_many|cancel)\\(|`select pgqueue.discard").FindString(remedies[0]); call != "" {
+		t.Errorf("a release would find %q in %s", call, remedies[0])
+	}
+}
