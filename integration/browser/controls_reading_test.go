@@ -93,6 +93,7 @@ func previewsBulk(s *site, _ string, query url.Values) {
 		return
 	}
 	s.expect("it asks for confirmation", fmt.Sprintf("document.querySelector('.sure')?.form.dataset.action === %q", query.Get("do")))
+	eval[bool](s, "document.querySelector('[name=skip_duplicates]:checked')?.click(), true") // so that a retry counts all matches
 	selection := eval[string](s, "document.querySelector('.note code').innerText")
 	query["status"] = statusWord.FindAllString(selection, -1)
 	if strings.Contains(selection, `signal "*"`) {

@@ -74,9 +74,10 @@ begin
 				'the waiting, superseded and expired tasks and their last errors. '
 				'Fix the cause; the waiting ones are retried automatically.'
 				else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
-			else format('the permanently failed tasks. Fix the cause, then retry them: %s. Then discard the duplicates: %s. '
+			else format('the permanently failed tasks. Fix the cause, then take two steps. '
 				'If you reuse a key for different work, such as tenant:7 for each day''s report, '
-				'retry without skipping duplicates, and discard nothing.',
+				'do not skip duplicates in the first, and leave out the second. '
+				'First, retry the tasks: %s. Second, discard the duplicates: %s.',
 				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace),
 				pgqueue._bulk_command('discard duplicates', '{FAILED,LOST}', n.name, p_namespace))
 		end
