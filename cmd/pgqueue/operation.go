@@ -168,6 +168,7 @@ func (s *selection) run(cmd *cobra.Command, action bulk.Action, args []string) e
 			ids, err = expandIDs(ctx, c, args)
 		} else {
 			ids, err = s.find(ctx, c, action)
+			action.JustSelected = s.yes || s.dryRun
 		}
 		if err != nil || len(ids) == 0 {
 			return cmp.Or(err, s.ifNone)

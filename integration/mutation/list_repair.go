@@ -64,7 +64,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "child skipped although a parent needs it",
-		Edits: []Edit{{"_duplicate_children", "bool_and(v_parents", "bool_or(v_parents"}},
+		Edits: []Edit{{"_duplicate_children", "::text) over (partition by e.awaited_id)", "::text) over (partition by e.task_id)"}},
 		Tests: "TestQ56_SkipsDuplicates",
 	},
 	{
@@ -89,7 +89,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "duplicate of a discarded task discarded",
-		Edits: []Edit{{"list_duplicates", " and not v_obstacles.discarded", ""}},
+		Edits: []Edit{{"list_duplicates", " and o.status <> 'DISCARDED'", ""}},
 		Tests: "TestQ56_ListsOnlyWhatIsSafeToDiscard",
 	},
 	{

@@ -3,8 +3,10 @@ package operate_test
 import (
 	"fmt"
 	"html"
+	"io"
 	"net/http"
 	"net/url"
+	osexec "os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/creack/pty"
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
@@ -177,7 +180,7 @@ func TestQ56_DiscardInCLI(t *testing.T) {
 	s.Fails(t, 2, "", "pass IDs or a filter", "discard", "--duplicates", failed[0].String())
 	s.Fails(t, 2, "", "discard --duplicates applies to FAILED or LOST tasks, not READY", "discard", "--duplicates", "--status", "READY")
 	WantInOutput(t, s.OnTerminal(t, "n\n", "discard", "--duplicates"), "keeping 3 matching tasks", "Discard 3 tasks?", "nothing was done")
-	if list := s.Run(t, "", "discard", "--duplicates", "--dry-run", "--json"); strings.Count(list, "\n") != 3 {
+	if list := s.Run(t, "", "discard", "--duplicates", "--dry-run", "--json"); strings.Count(list, `"id"`) != 3 {
 		t.Errorf("it lists %s", list)
 	}
 	wantDiscarded(t, e)
@@ -189,6 +192,26 @@ func TestQ56_DiscardInCLI(t *testing.T) {
 		s.Run(t, "", "discard", "--duplicates", "--yes")
 		wantDiscarded(t, e, failed...)
 	}
+}
+
+func TestQ56_ReplacementCancelledAtThePrompt(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	failed, holders := failKeys(t, e, 2), enqueueKeys(t, e, 2)
+	cmd := osexec.CommandContext(t.Context(), s.Bin, "discard", "--duplicates")
+	cmd.Env = s.Environ
+	terminal, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 24, Cols: 80})
+	NoError(t, err)
+	defer terminal.Close()
+	var screen SyncBuffer
+	go func() { _, _ = io.Copy(&screen, terminal) }() // on Linux, reading the pty fails when the command exits
+	screen.Await(t, "Discard 2 tasks? [y/N] ", 1)
+	e.Discard(t, e.Pool, holders[1])
+	NoError(t, ErrorOf(io.WriteString(terminal, "y\n")))
+	screen.Await(t, "1 SKIPPED: it is not a duplicate", 1)
+	NoError(t, cmd.Wait())
+	wantDiscarded(t, e, failed[0], holders[1])
 }
 
 // Scripts from release 0.45 discard the tasks whose reason ends in "active key".

@@ -5,11 +5,11 @@
 -- running_id: a failure task that must end first.
 -- parent_id: a task in its sequence that should end first (see _parent_ahead).
 -- retryable: there is none of these obstacles.
--- discarded: the task is DISCARDED, which is no obstacle.
+-- status, sequence_number, created_at: the task's columns, which saves callers a second lookup.
 create or replace function pgqueue._retry_obstacles(
 	p_namespace text, p_task_id uuid, p_now timestamptz,
 	out impossible boolean, out expired boolean, out compensated boolean, out running_id uuid, out parent_id uuid,
-	out retryable boolean, out discarded boolean)
+	out retryable boolean, out status pgqueue.task_status, out sequence_number bigint, out created_at timestamptz)
 returns record
 language plpgsql
 stable
@@ -19,12 +19,14 @@ declare
 	v_task record;
 	v_obstacle text;
 begin
-	select t.status, t.expires_at, t.failure_task_id, t.sequence_key into v_task
+	select t.status, t.expires_at, t.failure_task_id, t.sequence_key, t.sequence_number, t.created_at into v_task
 	from pgqueue.task t
 	where t.namespace = p_namespace and t.id = p_task_id;
+	status := v_task.status;
+	sequence_number := v_task.sequence_number;
+	created_at := v_task.created_at;
 	select r.outdated into impossible from pgqueue.failure_record r where r.namespace = p_namespace and r.task_id = p_task_id;
 	impossible := impossible is true or (v_task.status in ('FAILED', 'LOST', 'DISCARDED')) is not true;
-	discarded := v_task.status = 'DISCARDED';
 	expired := pgqueue._past_expiry(v_task.expires_at, p_now) is true;
 	if v_task.sequence_key is not null and not impossible then
 		parent_id := pgqueue._parent_ahead(p_namespace, p_task_id, v_task.sequence_key);

@@ -12,16 +12,13 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_duplicates', list_duplicates.namespace);
 	v_now timestamptz := pgqueue._now();
-	v_id uuid;
-	v_obstacles record;
-	v_retryable uuid[] := '{}'::uuid[];
+	v_ids constant uuid[] := pgqueue._check_repair_ids(list_duplicates.task_ids);
+	v_retryable uuid[];
 begin
-	foreach v_id in array pgqueue._check_repair_ids(list_duplicates.task_ids) loop
-		v_obstacles := pgqueue._retry_obstacles(v_namespace, v_id, v_now);
-		if v_obstacles.retryable and not v_obstacles.discarded then
-			v_retryable := v_retryable || v_id;
-		end if;
-	end loop;
+	-- A DISCARDED task that is passed on would count as a request of its key, and make an older one a duplicate.
+	v_retryable := array(
+		select i.id from unnest(v_ids) i (id) cross join lateral pgqueue._retry_obstacles(v_namespace, i.id, v_now) o
+		where o.retryable and o.status <> 'DISCARDED');
 	return query
 	select d.task_id from pgqueue._explain_duplicates(v_namespace, v_retryable, v_now) d
 	where coalesce(d.holder_id, d.newer_id) is not null and not d.awaited

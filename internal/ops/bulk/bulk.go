@@ -24,6 +24,8 @@ type Action struct {
 	// Provisional means that the operator chooses the arguments after the preview. Other arguments can avoid a refusal for a sequence or a
 	// key, so such a task counts as fit, and is listed in the consequence Refused.
 	Provisional bool
+	// JustSelected means that the tasks come straight from [Action.Select], without a wait for confirmation, so Apply need not repeat that.
+	JustSelected bool
 
 	// awaited is the default for a filter's AwaitedSignal, and applies only if the filter names no states. It selects the tasks that wait
 	// for the signal with this name. "*" means any signal, and "" no restriction.

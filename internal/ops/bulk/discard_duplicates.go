@@ -18,8 +18,10 @@ const notDuplicateReason = "it is not a duplicate that is safe to discard"
 func DiscardDuplicates() Action {
 	from := statuses(pgqueue.Failed, pgqueue.Lost)
 	return Action{From: from, Default: from, effect: ends, onlyDuplicates: true, plan: func(_ context.Context, p *Plan) error {
-		previewed, confirmed := p.duplicateRefusal(), p.duplicateRefusal()
-		p.refusal = previewed
+		confirmed := p.refusal // checks only the status
+		if !p.action.JustSelected {
+			p.refusal, confirmed = p.duplicateRefusal(), p.duplicateRefusal()
+		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			tasks, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 			if len(tasks) == 0 {
