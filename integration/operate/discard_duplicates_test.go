@@ -43,10 +43,12 @@ func dispatch(t *testing.T, e *Env, status gen.TaskStatus, childType string, pay
 	}
 	parent := e.Claim(t, e.Pool, e.Lease(t, time.Hour), enqueueKeys(t, e, 1)[0])
 	children = e.SpawnItems(t, parent, strings.Join(items, ","))
-	if status == gen.TaskStatusSuccessful {
+	switch status {
+	case gen.TaskStatusSuccessful:
 		e.Complete(t, e.Pool, parent)
-	} else if status == gen.TaskStatusFailed {
+	case gen.TaskStatusFailed:
 		e.Fail(t, e.Pool, parent, status)
+	default: // it keeps running
 	}
 	return children
 }

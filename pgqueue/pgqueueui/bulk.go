@@ -264,7 +264,7 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqu
 	if err != nil {
 		return err
 	}
-	unconfirmed, err := b.action.unconfirmed(false)
+	unconfirmed, err := b.unconfirmed(false)
 	if err != nil {
 		return err
 	}
