@@ -58,6 +58,7 @@ type Config struct {
 type Client struct {
 	pool       *pgxpool.Pool // nil in a client from NewSQLClient
 	db         *conn.DB
+	schema     int // the version when the client was created
 	namespace  string
 	strictKeys bool
 	log        *slog.Logger
@@ -116,12 +117,12 @@ func newClient(ctx context.Context, pool *pgxpool.Pool, config Config, open func
 		c.log.WarnContext(ctx, "the connection's encoding garbles text and keys that are not ASCII: add client_encoding=UTF8 to the database URL",
 			"client_encoding", c.db.Encoding)
 	}
-	version, err := call(ctx, c, func(db gen.DB) (int, error) { return gen.SchemaVersion(ctx, db) })
+	c.schema, err = call(ctx, c, func(db gen.DB) (int, error) { return gen.SchemaVersion(ctx, db) })
 	if err != nil {
 		return nil, addRemedy(err, c.db.Role, "grant_producer")
 	}
-	if version < schemaNeeded {
-		return nil, fmt.Errorf("%w: the database has schema version %d, this package needs %d or newer: run pgqueue migrate", ErrSchema, version, schemaNeeded)
+	if c.schema < schemaNeeded {
+		return nil, fmt.Errorf("%w: the database has schema version %d, this package needs %d or newer: run pgqueue migrate", ErrSchema, c.schema, schemaNeeded)
 	}
 	if config.Router != nil {
 		c.warnOfUnit(ctx, "RouterConfig.RefreshInterval", &config.Router.refresh)

@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
-	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/shrink"
 )
 
@@ -109,17 +108,18 @@ func (c *Client) ListDuplicates(ctx context.Context, ids []TaskID) ([]TaskID, er
 // DuplicateHolder returns the HolderID that [Client.ExplainDuplicates] has for a task, or nil. It is cheap enough to call before each
 // retry; see pgqueue.duplicate_holder.
 func (c *Client) DuplicateHolder(ctx context.Context, id TaskID) (*TaskID, error) {
-	found, err := call(ctx, c, func(db gen.DB) ([]TaskID, error) {
-		return gen.DuplicateHolder(ctx, db, gen.DuplicateHolderParams{TaskID: id, Namespace: &c.namespace})
-	})
-	if server := conn.ServerError(err); server != nil && server.Code == codeNoFunction {
-		// Before schema 45, explain_duplicates did not search finished tasks either.
+	// Before schema 45, the function is missing, and explain_duplicates does not search finished tasks either. The call is not just tried,
+	// because PgBouncer closes a connection that prepares a statement again after a failure.
+	if c.schema < 45 {
 		explained, err := c.ExplainDuplicates(ctx, []TaskID{id})
 		if len(explained) == 0 {
 			return nil, err
 		}
 		return explained[0].HolderID, nil
 	}
+	found, err := call(ctx, c, func(db gen.DB) ([]TaskID, error) {
+		return gen.DuplicateHolder(ctx, db, gen.DuplicateHolderParams{TaskID: id, Namespace: &c.namespace})
+	})
 	if len(found) == 0 {
 		return nil, err
 	}
