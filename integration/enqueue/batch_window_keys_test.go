@@ -48,6 +48,48 @@ func TestB3_I8_KeysDeletedAfterTheSnapshot(t *testing.T) {
 	}
 }
 
+// B1, I3: above READ COMMITTED, a key whose holder has ended or expired takes only its own item out of the bulk insert. A row's xmin tells
+// which subtransaction wrote it, and each item that is enqueued singly has its own.
+func TestB1_I3_OldKeyLeavesOthersInBulk(t *testing.T) {
+	t.Parallel()
+	e, clock := NewClockEnv(t)
+	expiring := e.Active("expired")
+	expiring.ExpiresAfter = new(time.Minute)
+	e.Create(t, expiring)
+	for _, key := range []string{"stale", "deleted"} {
+		id := e.Create(t, e.Active(key))
+		tx := e.Session(t, ReadCommitted)
+		Exec(t, tx, "begin")
+		Exec(t, tx, "select from pgqueue.unique_lock where namespace = $1::text for update", e.NS) // so that the key's row remains
+		e.Discard(t, e.Pool, id)
+		Exec(t, tx, "commit")
+	}
+	clock.Forward(t, time.Hour)
+	conn := e.Session(t, RepeatableRead)
+	Exec(t, conn, "begin")
+	Exec(t, conn, "select from pgqueue.unique_lock where namespace = $1::text", e.NS)
+	Exec(t, e.Pool, "delete from pgqueue.unique_lock where namespace = $1::text and key = pgqueue._lock_key($2::text, 'deleted')",
+		e.NS, expiring.TaskName)
+	keys := []string{"new 1", "expired", "new 2", "stale", "deleted", "new 3"}
+	var items []BatchItem
+	for _, key := range keys {
+		items = append(items, BatchItem{Request: e.Active(key)})
+	}
+	for i, receipt := range e.EnqueueMany(t, conn, items, ContinueOnConflict) {
+		if keys[i] == "deleted" {
+			WantRejection(t, receipt, "40001")
+		} else {
+			WantCreated(t, receipt)
+		}
+	}
+	Exec(t, conn, "commit")
+	if n := Value[int](t, e.Pool, `select count(distinct xmin::text) from pgqueue.task_live
+		where namespace = $1::text and active_key <> 'expired' and status = 'READY'`, e.NS); n != 1 {
+		t.Errorf("the tasks of the new and stale keys were inserted by %d subtransactions, want 1", n)
+	}
+	e.CheckNamespace(t)
+}
+
 // A13, C1: an item with a new window key and an already held active key opens a window that points to the holder. The batch locks neither
 // the holder nor its active key, so a second such batch does not have to wait.
 func TestA13_LinkingBatchLocksNoKey(t *testing.T) {

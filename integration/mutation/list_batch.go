@@ -23,8 +23,8 @@ var batchHandlers = []Mutation{
 var keyRaces = []Mutation{
 	{
 		Name:  "batch that overlooks a key's row that was deleted after its snapshot",
-		Edits: []Edit{{"_batch", "where i.answered is null", "where false"}},
-		Tests: "TestB1_B3_Same",
+		Edits: []Edit{{"_take_batch_keys", "if p_fixed_snapshot then", "if false then"}},
+		Tests: "TestB1_I3_OldKey",
 	},
 	{
 		Name: "batch that links a window to the holder from before its wait",

@@ -88,7 +88,7 @@ begin
 		-- If any request has a window key or on_duplicate = 'LATEST', create no tasks in bulk, and pass every request to _enqueue (step 4
 		-- in the header). Creating tasks in bulk first could give wrong results in two ways. First, _enqueue could find that an earlier
 		-- request's key is already held by the task of a later request. Second, the bulk code would not notice that another transaction has
-		-- deleted a key's row since this transaction's snapshot.
+		-- deleted a window's row since this transaction's snapshot.
 		v_may_create := v_windows is null and not exists (select from unnest(p_requests) r where r.on_duplicate = 'LATEST');
 	end if;
 
@@ -124,20 +124,9 @@ begin
 			else
 				select d.receipts, d.linkable into v_receipts, v_linkable
 				from pgqueue._batch_duplicates(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_error_receipts) d;
-				if v_fixed_snapshot then
-					-- A request that is no duplicate may still have a key with a row in the snapshot, because the holder has ended or
-					-- expired. Only _enqueue notices if that row has been deleted since, so pass every request to it, as above.
-					v_may_create := v_may_create and not exists (
-						select from (select unnest(v_lock_keys), (unnest(v_receipts)).ordinal) i (key, answered)
-						cross join lateral (
-							select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between i.key and i.key
-							order by l.key desc limit 1
-						) l
-						where i.answered is null);
-				end if;
 				select k.* into v_receipts, v_creates, v_busy, v_now, v_with_window, v_with_key
 				from pgqueue._take_batch_keys(p_namespace, p_requests, v_ids, v_lock_keys, v_windows, v_receipts, v_linkable, v_may_create,
-					v_skip_busy, v_sequenced) k;
+					v_skip_busy, v_sequenced, v_fixed_snapshot) k;
 				if v_respelled then
 					v_resolved := pgqueue._batch_own_spellings(p_namespace, p_requests, v_ids, v_with_window, v_with_key);
 					if v_resolved.requests is not null then

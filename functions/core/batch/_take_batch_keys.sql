@@ -6,6 +6,7 @@
 -- p_create: if false, the keys are only locked. No window is linked, and no element of "creates" is true.
 -- p_skip_busy: whether to skip the keys that another transaction has locked.
 -- p_sequenced: whether any request has a sequence key.
+-- p_fixed_snapshot: whether the isolation level is above READ COMMITTED.
 -- OUT receipts: p_receipts with the new receipts filled in.
 -- OUT creates: for each request, whether the caller must insert its task now. It is true only if the request acquired all its keys. The
 -- array is null if every request has a receipt.
@@ -14,7 +15,7 @@
 -- OUT with_window, with_key: the task IDs of the requests that acquired their window key, and their active key.
 create or replace function pgqueue._take_batch_keys(
 	p_namespace text, p_requests pgqueue._request[], p_ids uuid[], p_lock_keys uuid[], p_windows uuid[], p_receipts pgqueue.receipt[],
-	p_linkable boolean, p_create boolean, p_skip_busy boolean, p_sequenced boolean,
+	p_linkable boolean, p_create boolean, p_skip_busy boolean, p_sequenced boolean, p_fixed_snapshot boolean,
 	out receipts pgqueue.receipt[], out creates boolean[], out busy uuid[], out created_at timestamptz,
 	out with_window uuid[], out with_key uuid[])
 returns record
@@ -50,6 +51,23 @@ begin
 		from pgqueue._take_free_keys(p_namespace, p_requests, p_ids, p_lock_keys, v_wants_key, 'active') k;
 	else
 		with_key := pgqueue._take_keys(p_namespace, p_ids, p_lock_keys, v_wants_key);
+	end if;
+	if p_fixed_snapshot then
+		-- The insert of a key also succeeds if its row was deleted after the snapshot, which then shows both rows. Give such a key up
+		-- again, so that its request goes to _enqueue and gets the race error.
+		select array_agg(i.key) into v_unused_keys
+		from unnest(p_lock_keys, v_wants_key) i (key, wanted)
+		cross join lateral (
+			select from pgqueue.unique_lock l where l.namespace = p_namespace and l.key between i.key and i.key
+			order by l.key desc offset 1 limit 1
+		) l
+		where i.wanted;
+		if v_unused_keys is not null then
+			perform pgqueue._give_up_keys(p_namespace, p_ids, v_unused_keys);
+			with_key := array(
+				select unnest(with_key)
+				except select i.id from unnest(p_ids, p_lock_keys) i (id, key) where i.key = any (v_unused_keys));
+		end if;
 	end if;
 	if p_sequenced then
 		select s.in_order, array_cat(_take_batch_keys.busy, s.busy) into v_in_order, busy
