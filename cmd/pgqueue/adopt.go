@@ -17,9 +17,10 @@ declared. If several tasks have the same key, the oldest gets it and the others
 are listed. They still run unless you discard them. The command is safe to
 repeat.
 
-If the type is declared with LATEST, the newest task gets the key instead, and
-waits for the backoffs of the others. An older task that fails or is due later
-can still run after it, so discard the older tasks to rule that out.`,
+If the type is declared with LATEST, the key instead goes to the task that a
+later request has to follow: a running one, or else the one that would start
+last. The others can still run after a newer payload, for example if they fail.
+To rule that out, discard them and enqueue the current payload.`,
 		Example: `  pgqueue adopt send_invoice`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {

@@ -18,10 +18,7 @@ declare
 	v_keys text[];
 	v_lock_keys uuid[];
 	v_errors text[];
-	v_payload_times timestamptz[];
-	v_backoffs timestamptz[];
-	v_newest boolean[];
-	v_not_before timestamptz[];
+	v_wanted boolean[];
 	v_taken uuid[];
 	v_adopted uuid[];
 	v_ordinal integer;
@@ -37,13 +34,11 @@ begin
 			hint = 'Declare one with pgqueue.declare_task().';
 	end if;
 	select array_agg(k.id), array_agg(k.key), array_agg(case when e.error is null then pgqueue._lock_key(v_key_name, k.key) end),
-		array_agg(e.error), array_agg(k.payload_time), array_agg(k.backoff)
-	into v_ids, v_keys, v_lock_keys, v_errors, v_payload_times, v_backoffs
+		array_agg(e.error)
+	into v_ids, v_keys, v_lock_keys, v_errors
 	from (
 		select t.id, coalesce(d.refusal, m.refusal) as refusal, case when v_type.active_selector::text = '$'
-			then pgqueue._derived_key(v_namespace, v_key_name, t.queue, t.payload) else coalesce(d.key, m.key) end as key,
-			{{ template "payload time" "t" }} as payload_time,
-			case when t.status = 'READY' and t.backoff_until is not null then least(t.backoff_until, t.run_after) end as backoff
+			then pgqueue._derived_key(v_namespace, v_key_name, t.queue, t.payload) else coalesce(d.key, m.key) end as key
 		from pgqueue.task_live t
 		left join lateral pgqueue._declared_key(v_type.name, 'active_key', v_type.active_selector, t.payload, null) d
 			on v_type.active_selector::text <> '$'
@@ -65,18 +60,28 @@ begin
 		v_keys[v_ordinal] := coalesce(pgqueue._spelling_in_use(v_namespace, v_request, v_type, 'active_key'), v_request.active_key);
 		v_lock_keys[v_ordinal] := pgqueue._lock_key(v_key_name, v_keys[v_ordinal]);
 	end loop;
-	-- If several tasks have the same key, _take_keys assigns it to the oldest one. But a LATEST request takes the holder's place in the
-	-- queue, so the holder must be behind the others: it is the newest, and waits out their backoffs, as a follower would.
+	-- If several tasks have the same key, _take_keys assigns it to the oldest one. But a LATEST request follows the holder or takes its
+	-- place in the queue, so the holder must be a RUNNING task, or else the task that would start last. A RUNNING task is not chosen if its
+	-- follower could start before an older task. Dependencies count for more than due times, and a sequence keeps its tasks in order.
 	if v_type.on_duplicate = 'LATEST' then
-		select array_agg(k.newest order by k.ordinal), array_agg(case when k.newest then k.backoff end order by k.ordinal)
-		into v_newest, v_not_before
-		from (
-			select i.ordinal, row_number() over (partition by i.lock_key order by i.payload_time desc, i.id desc) = 1 as newest,
-				max(i.backoff) over (partition by i.lock_key) as backoff
-			from unnest(v_ids, v_lock_keys, v_payload_times, v_backoffs) with ordinality i (id, lock_key, payload_time, backoff, ordinal)
-		) k;
+		v_wanted := array(
+			select row_number() over (partition by k.lock_key order by case when k.running and not k.passes_older then k.id end, k.running,
+				case when k.dependent then k.id end desc nulls last, greatest(k.run_after, v_now) desc, k.priority, k.run_after desc,
+				k.id desc) = 1
+			from (
+				select i.id, i.lock_key, t.*, bool_or(not t.running and (t.dependent is true or t.run_after > v_now)) over older
+					or min(t.priority) over older < t.priority as passes_older
+				from unnest(v_ids, v_lock_keys) i (id, lock_key)
+				left join lateral (
+					select o.status = 'RUNNING' as running, not pgqueue._checked_by_claims(o.waits_for) as dependent, o.run_after,
+						o.priority
+					from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id and o.status in ('READY', 'RUNNING') limit 1
+				) t on true
+				window older as (partition by i.lock_key order by i.id)
+			) k
+			order by k.id);
 	end if;
-	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, v_newest);
+	v_taken := pgqueue._take_keys(v_namespace, v_ids, v_lock_keys, v_wanted);
 	with adopted as (
 		update pgqueue.task_live t
 		set lock_key = i.lock_key, active_key = case when v_type.active_selector::text is distinct from '$' then i.key end
@@ -85,16 +90,6 @@ begin
 		returning t.id
 	)
 	select coalesce(array_agg(a.id order by a.id), '{}') into v_adopted from adopted a;
-	if v_not_before is not null then
-		-- Do not postpone a task that would expire, or one that waits for a resource key, which may have been woken for a free slot.
-		v_now := pgqueue._now();
-		update pgqueue.task_live t
-		set run_after = i.not_before, backoff_until = i.not_before, requeued_at = v_now,
-			lane = case when i.not_before > v_now then pgqueue._lane(t.fairness_key, false) else t.lane end
-		from unnest(v_ids, v_lock_keys, v_not_before) i (id, lock_key, not_before)
-		where t.namespace = v_namespace and t.id = i.id and t.lock_key = i.lock_key and t.status = 'READY' and t.run_after < i.not_before
-			and not pgqueue._past_expiry(t.expires_at, i.not_before) and pgqueue._is_wait(t.waits_for, 'key') is not true;
-	end if;
 	perform pgqueue._audit(v_namespace, 'adopt_pending', jsonb_build_object('task_name', v_type.name), v_adopted);
 	-- Release the keys that were taken above for tasks that the update then skipped, because they had settled meanwhile.
 	delete from pgqueue.unique_lock l
@@ -108,5 +103,5 @@ begin
 end
 $$;
 comment on function pgqueue.adopt_pending is
-'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. If the type is declared with LATEST, the newest gets it, and waits for the backoffs of the others. Those still run, and can run last if they fail or are due later, so discard them to rule that out. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default ''default''.
+'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. If the type is declared with LATEST, the task that a later request has to follow gets it: a running one, or else the one that would start last. The others still run, and can run after a newer payload, for example if they fail. To rule that out, discard them and enqueue the current payload. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default ''default''.
 Errors: 22023 the type has no active_key_selector or active_key_template.';
