@@ -39,7 +39,7 @@ func TestD21_EnqueueWarnsOfBackoff(t *testing.T) {
 	e := NewEnv(t)
 	var notices string
 	conn := e.Session(t, ReadCommitted, func(c *pgxpool.Config) {
-		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices += n.Message }
+		c.ConnConfig.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices += n.SeverityUnlocalized + ": " + n.Message }
 	})
 	Exec(t, conn, `select pgqueue.declare_task('patient', backoff => '2 hours', max_backoff => '1 day', namespace => $1),
 		pgqueue.declare_task('capped', backoff => '2 hours', namespace => $1)`, e.NS)
@@ -64,6 +64,8 @@ func TestD21_EnqueueWarnsOfBackoff(t *testing.T) {
 		{"enqueue('capped', timeout => '1 minute'", "CREATED"},    // its declaration has warned
 		{"try_enqueue('t', backoff => '6 hours', priority => 1000", "22023"},
 		{"try_enqueue('t', backoff => '6 hours', window_key => 'no length'", "PQ007"},
+		{"try_enqueue('t', backoff => '6 hours', timeout => '-1 second'", "22023"},
+		{"try_enqueue('t', backoff => '6 hours', window_key_only => true", "PQ007"},
 		{`enqueue_many('[` + long + `, {"task_name": "t"}, ` + long + `]'`, "CREATED! CREATED CREATED!"},
 		{`enqueue_many('[{"task_name": ""}, ` + long + `]', continue_on_conflict => true`, "22023 CREATED!"},
 	} {
@@ -74,10 +76,13 @@ func TestD21_EnqueueWarnsOfBackoff(t *testing.T) {
 		if want := min(strings.Count(step.want, "!"), 1); got != step.want || strings.Count(notices, backoffWarning) != want {
 			t.Errorf("%s) returns %s and warns %q, want %s", step.call, got, notices, step.want)
 		}
+		if strings.Contains(notices, "WARNING") {
+			t.Errorf("%s) writes to the server's log: %q", step.call, notices)
+		}
 	}
 	notices = ""
 	Exec(t, conn, "select pgqueue.declare_schedule('s', $2, '@daily', namespace => $1)", e.NS, long)
-	if !strings.Contains(notices, backoffWarning) {
+	if !strings.HasPrefix(notices, "WARNING") || !strings.Contains(notices, backoffWarning) {
 		t.Errorf("declare_schedule warns %q", notices)
 	}
 }

@@ -5,8 +5,7 @@
 -- task type has not been declared.
 --
 -- PL/pgSQL compiles an expression again in each transaction that reaches it, which costs more than evaluating it. So each group of options
--- is behind its own IF, and the checks here only decide whether to call _resolve_exactly, which applies the exact rules. A backoff above
--- max_backoff is valid, but fails these checks so that it gets its warning there.
+-- is behind its own IF, and the checks here only decide whether to call _argument_error, which has the exact rules and their texts.
 create or replace function pgqueue._resolve(p_namespace text, p_request pgqueue._request, p_type pgqueue.task_type)
 returns pgqueue._request
 language plpgsql
@@ -45,10 +44,16 @@ begin
 		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
 	end if;
 	if r.policy is null then
-		if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
+		if coalesce(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) is not null then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff),
 				coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease));
 			if r.policy @@ 'strict $.* == 0' or r.backoff > coalesce(r.max_backoff, y.max_backoff, interval '1 hour') then
+				if not r.policy @@ 'strict $.* == 0' then
+					-- The warning must be added last, or it would hide errors. The inner call keeps r.policy, and so skips this block.
+					y.policy := null;
+					return pgqueue._add_warning(pgqueue._resolve(p_namespace, r, y),
+						pgqueue._backoff_warning(r.task_name, r.backoff, coalesce(r.max_backoff, y.max_backoff)));
+				end if;
 				v_valid := false;
 			end if;
 		end if;
@@ -86,8 +91,12 @@ begin
 		r.lock_key := pgqueue._lock_key(r.task_name, r.active_key);
 		return r;
 	elsif v_valid is not true then
-		return pgqueue._resolve_exactly(p_namespace, r, y, v_given_on_duplicate);
-	elsif y.former_keys ? 'affects_enqueues' then
+		r.refusal := coalesce(r.refusal, pgqueue._argument_error(p_namespace, r, coalesce(y.max_payload_bytes, 1048576)));
+		if (r.refusal).error_code is not null then -- so that no key is computed from an oversized payload
+			return r;
+		end if;
+	end if;
+	if y.former_keys ? 'affects_enqueues' then
 		return pgqueue._resolve_former_keys(p_namespace, r, y, v_given_on_duplicate);
 	end if;
 	return pgqueue._resolve_keys(p_namespace, r, y, v_given_on_duplicate);
