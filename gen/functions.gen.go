@@ -2376,11 +2376,11 @@ type AdoptPendingParams struct {
 // AdoptPending calls pgqueue.adopt_pending.
 //
 // Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest
-// gets it. If the type is declared with LATEST, the newest gets it, and waits for the backoffs of the others. Those still run,
-// and can run last if they fail or are due later, so discard them to rule that out. Returns one row per task, showing that it
-// was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are
-// skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace:
-// default 'default'.
+// gets it. If the type is declared with LATEST, the task that a later request has to follow gets it: a running one, or else the
+// one that would start last. The others still run, and can run after a newer payload, for example if they fail. To rule that
+// out, discard them and enqueue the current payload. Returns one row per task, showing that it was adopted, that another task
+// holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to
+// repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default 'default'.
 //
 // Errors: 22023 the type has no active_key_selector or active_key_template.
 func AdoptPending(ctx context.Context, db DB, p AdoptPendingParams) ([]Adoption, error) {
@@ -3696,7 +3696,7 @@ type EnqueueParams struct {
 // an open window returns its task, instead of PQ001 or PQ002; default false, or the type's setting.
 //
 // max_attempts: default 10. backoff: the delay before a retry, doubled for each later one; default 5 seconds. max_backoff: the
-// limit of every such delay, including the first; default 1 hour. A backoff above it gets a WARNING, which is also in the
+// limit of every such delay, including the first; default 1 hour. A backoff above it gets a warning, as a NOTICE and in the
 // receipt's error_detail. timeout: per attempt; default none. lease: the minimum time a worker keeps this task without a
 // heartbeat; default the worker's lease length.
 //

@@ -442,18 +442,33 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "oldest task adopted under LATEST",
-		Edits: []Edit{{"adopt_pending", "v_lock_keys, v_newest)", "v_lock_keys, null)"}},
+		Edits: []Edit{{"adopt_pending", "v_lock_keys, v_wanted)", "v_lock_keys, null)"}},
 		Tests: "TestD6_F3_",
 	},
 	{
-		Name:  "adopted task that passes an older one in backoff",
-		Edits: []Edit{{"adopt_pending", "if v_not_before is not null then", "if false then"}},
+		Name:  "adoption that passes over a running task",
+		Edits: []Edit{{"adopt_pending", "k.running and not k.passes_older", "false"}},
 		Tests: "TestD6_F3_",
 	},
 	{
-		Name:  "adopted task postponed past its expiry",
-		Edits: []Edit{{"adopt_pending", "and not pgqueue._past_expiry(t.expires_at, i.not_before)", ""}},
-		Tests: "TestD6_AdoptedTaskStaysDue",
+		Name:  "running task adopted ahead of an older one that must wait",
+		Edits: []Edit{{"adopt_pending", " and not k.passes_older", ""}},
+		Tests: "TestD6_F3_",
+	},
+	{
+		Name:  "adoption that ignores dependencies",
+		Edits: []Edit{{"adopt_pending", "when k.dependent then", "when false then"}},
+		Tests: "TestD6_F3_",
+	},
+	{
+		Name:  "adoption that puts priority before a later due time",
+		Edits: []Edit{{"adopt_pending", "greatest(k.run_after, v_now) desc, ", ""}},
+		Tests: "TestD6_F3_",
+	},
+	{
+		Name:  "backoff warning in the server's log",
+		Edits: []Edit{{"_raise_warning", "'a request for '", "''"}},
+		Tests: "TestD21_",
 	},
 	{
 		Name:  "follower that does not wait",
