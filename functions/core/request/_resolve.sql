@@ -44,7 +44,7 @@ begin
 		v_valid := v_valid and pgqueue._fits(r.metadata, 65536);
 	end if;
 	if r.policy is null then
-		if coalesce(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) is not null then
+		if num_nonnulls(r.backoff, r.max_backoff, r.timeout, r.lease, y.backoff, y.max_backoff, y.timeout, y.lease) > 0 then
 			r.policy := pgqueue._policy(coalesce(r.backoff, y.backoff), coalesce(r.max_backoff, y.max_backoff),
 				coalesce(r.timeout, y.timeout), coalesce(r.lease, y.lease));
 			if r.policy @@ 'strict $.* == 0' or r.backoff > coalesce(r.max_backoff, y.max_backoff, interval '1 hour') then
