@@ -7,6 +7,6 @@ immutable strict
 parallel safe
 as $$
 begin
-	return coalesce(case when p_value > interval '0' and p_value <= interval '3650 days' then pgqueue._milliseconds(p_value) end, 0);
+	return greatest(case when p_value <= interval '3650 days' then pgqueue._milliseconds(p_value) end, 0); -- greatest skips a null
 end
 $$;
