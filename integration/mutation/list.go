@@ -452,12 +452,12 @@ var All = append([]Mutation{
 	},
 	{
 		Name:  "running task adopted ahead of an older one that must wait",
-		Edits: []Edit{{"adopt_pending", " and not k.passes_older", ""}},
+		Edits: []Edit{{"adopt_pending", "k.running and not k.passes_older", "k.running"}},
 		Tests: "TestD6_F3_",
 	},
 	{
-		Name:  "adoption that ignores dependencies",
-		Edits: []Edit{{"adopt_pending", "when k.dependent then", "when false then"}},
+		Name:  "adoption that ignores sequences",
+		Edits: []Edit{{"adopt_pending", "when k.in_sequence then", "when false then"}},
 		Tests: "TestD6_F3_",
 	},
 	{

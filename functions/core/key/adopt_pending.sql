@@ -61,23 +61,26 @@ begin
 		v_lock_keys[v_ordinal] := pgqueue._lock_key(v_key_name, v_keys[v_ordinal]);
 	end loop;
 	-- If several tasks have the same key, _take_keys assigns it to the oldest one. But a LATEST request follows the holder or takes its
-	-- place in the queue, so the holder must be a RUNNING task, or else the task that would start last. A RUNNING task is not chosen if its
-	-- follower could start before an older task. Dependencies count for more than due times, and a sequence keeps its tasks in order.
+	-- place in the queue, so the holder must be a RUNNING task, or else the task that would start last. Nobody knows when a RUNNING task
+	-- or a wait for a group will end, so such a task is not chosen if the request could then start before an older task.
 	if v_type.on_duplicate = 'LATEST' then
 		v_wanted := array(
-			select row_number() over (partition by k.lock_key order by case when k.running and not k.passes_older then k.id end, k.running,
-				case when k.dependent then k.id end desc nulls last, greatest(k.run_after, v_now) desc, k.priority, k.run_after desc,
-				k.id desc) = 1
+			select row_number() over (partition by k.lock_key order by
+				case when k.running and not k.passes_older then k.id end, k.running,
+				case when k.in_sequence then k.id end desc nulls last,
+				case when k.blocked and not k.passes_older then k.id end,
+				greatest(k.run_after, v_now) desc, k.priority, k.run_after desc, k.id desc) = 1
 			from (
-				select i.id, i.lock_key, t.*, bool_or(not t.running and (t.dependent is true or t.run_after > v_now)) over older
-					or min(t.priority) over older < t.priority as passes_older
+				select i.id, i.lock_key, t.*,
+					(bool_or(t.blocked or t.run_after > v_now) over older or min(t.priority) over older < t.priority) is true
+						as passes_older
 				from unnest(v_ids, v_lock_keys) i (id, lock_key)
 				left join lateral (
-					select o.status = 'RUNNING' as running, not pgqueue._checked_by_claims(o.waits_for) as dependent, o.run_after,
-						o.priority
+					select o.status = 'RUNNING' as running, o.run_after, o.priority, not pgqueue._checked_by_claims(o.waits_for) as blocked,
+						pgqueue._find_wait(pgqueue._waits(o.waits_for, o.also_waits_for), 'sequence') is not null as in_sequence
 					from pgqueue.task_live o where o.namespace = v_namespace and o.id = i.id and o.status in ('READY', 'RUNNING') limit 1
 				) t on true
-				window older as (partition by i.lock_key order by i.id)
+				window older as (partition by i.lock_key order by i.id rows between unbounded preceding and 1 preceding)
 			) k
 			order by k.id);
 	end if;
