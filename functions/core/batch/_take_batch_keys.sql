@@ -66,7 +66,7 @@ begin
 			perform pgqueue._give_up_keys(p_namespace, p_ids, v_unused_keys);
 			with_key := array(
 				select unnest(with_key)
-				except select i.id from unnest(p_ids, p_lock_keys) i (id, key) where i.key = any (v_unused_keys));
+				except select i.id from unnest(p_ids, p_lock_keys) i (id, key) where i.key in (select unnest(v_unused_keys)));
 		end if;
 	end if;
 	if p_sequenced then
