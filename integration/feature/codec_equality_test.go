@@ -80,13 +80,15 @@ func comparingCalls(t *testing.T, clients ...*ClientEnv) (answers []string) {
 			}
 		}
 		record(c.CopyTask(ctx, target, pgqueue.CopyOptions{Payload: value}))
-		explained, err := c.ExplainSignal(ctx, target, "s", value)
-		NoError(t, err)
-		replaced, err := c.ReplaceSignal(ctx, target, "s", value)
-		NoError(t, err)
-		edited, err := c.EditTask(ctx, target, pgqueue.PayloadEdit{Payload: fmt.Appendf(nil, "[%s]", value)})
-		NoError(t, err)
-		answers = append(answers, fmt.Sprintln("differs", explained.Differs, "replaced", replaced, "edited", edited))
+		for _, c := range []*ClientEnv{c, clients[random.IntN(2)]} { // the second finds an equal value, whatever the seed
+			explained, err := c.ExplainSignal(ctx, target, "s", value)
+			NoError(t, err)
+			replaced, err := c.ReplaceSignal(ctx, target, "s", value)
+			NoError(t, err)
+			edited, err := c.EditTask(ctx, target, pgqueue.PayloadEdit{Payload: fmt.Appendf(nil, "[%s]", value)})
+			NoError(t, err)
+			answers = append(answers, fmt.Sprintln("differs", explained.Differs, "replaced", replaced, "edited", edited))
+		}
 	}
 	return answers
 }
