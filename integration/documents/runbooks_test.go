@@ -134,6 +134,43 @@ func TestQ56_Runbooks(t *testing.T) {
 	}
 }
 
+// A child with a bad payload is a duplicate if a later run has spawned the corrected payload, or the same bad one.
+func TestQ56_BadPayloadOfAChild(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	spawn := func(currency, outcome string) string {
+		return strings.NewReplacer("send_mail", "convert", "'payload', n", "'payload', jsonb_build_object('order', n, 'currency', '"+currency+"')").
+			Replace(dispatcher("1, 2", outcome))
+	}
+	const succeed = "complete(id, lease_number)"
+	failed := spawn("euro", "fail(id, lease_number, 'a child failed')") + failAll("unknown currency")
+	for name, incident := range map[string]string{
+		"corrected by the producer": failed + spawn("EUR", succeed),
+		"spawned again":             failed + spawn("euro", succeed) + failAll("unknown currency"),
+	} {
+		for _, page := range []string{"docs/operate/runbook.md", "docs/operate/runbook-sql.md"} {
+			t.Run(name+"/"+page, func(t *testing.T) {
+				t.Parallel()
+				r := reader{page: page, db: pgtest.New(t), toldToSetURL: true}
+				defer r.closeTerminals()
+				conn := r.db.Conn(t)
+				execute(t, conn, incident)
+				// The operator leaves out the discard at first, and then repeats the recipe.
+				for _, omitted := range []*regexp.Regexp{regexp.MustCompile(`pgqueue discard .*|pgqueue\.discard`), regexp.MustCompile(`^$`)} {
+					for _, b := range section(t, page, "Bad payload") {
+						b.text = strings.Replace(omitted.ReplaceAllString(b.text, ""), "pgqueue copy", "pgqueue copy --yes", 1)
+						r.do(t, b)
+					}
+					const pending = countTasks + " where status = 'READY'"
+					if all, right := value[int](t, conn, pending), value[int](t, conn, pending+" and payload ->> 'currency' = 'EUR'"); all != 2 || right != 2 {
+						t.Fatalf("%d tasks are pending for 2 orders, and %d of them right", all, right)
+					}
+				}
+			})
+		}
+	}
+}
+
 // The remedy for failures can be followed again after the tasks that made others duplicates have been pruned.
 func TestQ56_Remedies(t *testing.T) {
 	slow.Long(t)
