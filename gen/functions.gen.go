@@ -578,7 +578,8 @@ type DuplicateExplanation struct {
 	NewerID *uuid.UUID
 	// Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child of a task that has not
 	// succeeded, or is a keyless child that no replacement of its parent is known to have spawned again. A parent that is a
-	// duplicate counts only if it is awaited too.
+	// duplicate counts only if it is awaited too. For a keyless child that is no duplicate although its parents are, it is always
+	// false.
 	Awaited bool
 }
 
@@ -4060,8 +4061,8 @@ type ExplainDuplicatesParams struct {
 // which a retry would make duplicates: those that are not the newest request of their key, and their keyless children.
 // Guarantee Q56 has the details. See list_retryable for leaving them out, and list_duplicates for discarding them.
 //
-// It reads the history of each key, the children of the tasks that replace a parent, and all tasks that are running or await
-// archiving, so pass many tasks in one call.
+// It reads the history of each key, all children of a duplicate parent and of the tasks that replace it, and all tasks that are
+// running or await archiving, so pass many tasks in one call.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ExplainDuplicates(ctx context.Context, db DB, p ExplainDuplicatesParams) ([]DuplicateExplanation, error) {
@@ -5200,7 +5201,8 @@ type ListDuplicatesParams struct {
 //
 // Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable
 // leaves them out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a
-// replacement of its parent has spawned a child with the same type and payload. Guarantee Q56 has the details.
+// replacement of its parent has spawned at least as many children with its type and payload as the parent. Guarantee Q56 has
+// the details.
 //
 // The payloads of tasks with keys are not compared, so do not discard these tasks if you reuse a key for different work, such
 // as tenant:7 for each day's report.
@@ -5481,7 +5483,8 @@ type ListRetryableParams struct {
 //
 // skip_duplicates: if true, also leave out the tasks that are not the newest request of their active key, and their keyless
 // children, except those that a replacement of the parent has succeeded without spawning; default false. It warns of the tasks
-// that it leaves out but that are not safe to discard. See explain_duplicates and list_duplicates.
+// that it leaves out but that are not safe to discard, and of the children of duplicates that it lists. See explain_duplicates
+// and list_duplicates.
 //
 // task_ids: up to 10000 IDs. namespace: default 'default'. Errors: 22023 bad argument.
 func ListRetryable(ctx context.Context, db DB, p ListRetryableParams) ([]uuid.UUID, error) {

@@ -277,7 +277,7 @@ create table pgqueue.duplicate_explanation ( -- type
 	newer_id uuid,
 	-- Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child of a task that has not succeeded, or is
 	-- a keyless child that no replacement of its parent is known to have spawned again. A parent that is a duplicate counts only if it is
-	-- awaited too.
+	-- awaited too. For a keyless child that is no duplicate although its parents are, it is always false.
 	awaited boolean not null
 );
 
@@ -2219,7 +2219,7 @@ create function pgqueue.list_declarations(namespace text default null) returns s
 
 -- Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable leaves them
 -- out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a replacement of its parent has
--- spawned a child with the same type and payload. Guarantee Q56 has the details.
+-- spawned at least as many children with its type and payload as the parent. Guarantee Q56 has the details.
 create function pgqueue.list_duplicates(task_ids uuid[], namespace text default null) returns setof uuid;
 
 -- Groups FAILED and LOST tasks by error, most frequent first, ignoring differences in numbers and IDs. A task that was superseded or

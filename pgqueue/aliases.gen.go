@@ -380,6 +380,7 @@ type LatestTask = gen.LatestTask
 //		// Whether it must be kept even if it is a duplicate: it halts a sequence, is a member or child
 //		// of a task that has not succeeded, or is a keyless child that no replacement of its parent is
 //		// known to have spawned again. A parent that is a duplicate counts only if it is awaited too.
+//		// For a keyless child that is no duplicate although its parents are, it is always false.
 //		Awaited bool
 //	}
 type DuplicateExplanation = gen.DuplicateExplanation

@@ -59,7 +59,7 @@ func (c *Client) RetryInOrder(ctx context.Context, id TaskID, options RetryOptio
 }
 
 // duplicatesPageSize is the most IDs that the database accepts in a search for duplicates. Each call reads all tasks that await archiving,
-// and all children of a parent's replacements, however few IDs it has.
+// and all children of a parent and its replacements, however few IDs it has.
 const duplicatesPageSize = 10_000
 
 // ExplainDuplicates returns those of the tasks that are FAILED, LOST or DISCARDED and have an active key, or such a parent and no key, in

@@ -63,8 +63,13 @@ func (a *app) warnOfDuplicates(d bulk.Duplicates) {
 	}
 	if d.Skipped && d.Children > 0 {
 		a.note("warning: " + plural(int64(d.Children), "skipped child task") + " may still be needed. " +
-			"Repeat this command when the tasks that replace their parents have finished. " +
-			"If children remain, discard them by ID, or retry them without --skip-duplicates")
+			"Repeat this command when the tasks that replace their parents have finished, unless their retention is 0. " +
+			"If children remain, or a replacement is always pending, discard them by ID, or retry them by ID without --skip-duplicates. " +
+			"Decide before the replacements are pruned, because this command then retries the children")
+	}
+	if d.PassedOver > 0 {
+		a.note("warning: this retries " + plural(int64(d.PassedOver), "child task") + " of duplicate parents, because no later run " +
+			"has spawned the same payload. If one has spawned the same work with another payload, that work runs twice")
 	}
 }
 

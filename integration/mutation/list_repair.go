@@ -79,8 +79,13 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "child discarded for another payload",
-		Edits: []Edit{{"_duplicate_children", ", pgqueue._comparable(o.payload)", ""}},
+		Edits: []Edit{{"_duplicate_children", "pgqueue._comparable(o.payload)::text", "''"}},
 		Tests: "TestQ56_ChildOfDuplicate",
+	},
+	{
+		Name:  "identical children discarded for one",
+		Edits: []Edit{{"_duplicate_children", "r.rank >= r.lowest", "r.rank > r.lowest"}},
+		Tests: "TestQ56_IdenticalChildren",
 	},
 	{
 		Name:  "child discarded before it is spawned again",

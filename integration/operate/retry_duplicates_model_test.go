@@ -51,6 +51,14 @@ func (k *ledgerTask) work() string {
 	return fmt.Sprint(k.parent.work(), "/", k.item)
 }
 
+// root returns the task's ancestor that has a key, or the task itself.
+func (k *ledgerTask) root() *ledgerTask {
+	if k.parent == nil {
+		return k
+	}
+	return k.parent.root()
+}
+
 // outages plays a random history in one namespace, and keeps a ledger of its tasks.
 type outages struct {
 	*Env
@@ -82,6 +90,7 @@ func (o *outages) request(t *testing.T) {
 	t.Helper()
 	for _, k := range []ledgerTask{
 		{key: "plain"}, {key: "latest", latest: true}, {key: "parent", generations: 2}, {key: "dispatcher", generations: 2, dispatches: true},
+		{key: "latest dispatcher", latest: true, generations: 2, dispatches: true},
 	} {
 		if o.random.IntN(2) == 0 {
 			continue
@@ -125,11 +134,11 @@ func (o *outages) spawn(t *testing.T, k *ledgerTask) {
 	t.Helper()
 	items := []int{0}
 	if k.dispatches {
-		items = o.random.Perm(3)[:o.random.IntN(3)]
+		items = []int{o.random.IntN(3), o.random.IntN(3)}[:o.random.IntN(3)]
 	}
-	for _, item := range items {
+	for i, item := range items {
 		id := Value[uuid.UUID](t, o.Pool, `select task_id from pgqueue.spawn_children($1, $2, $3::text, $4::text::jsonb, namespace => $5)`,
-			k.id, k.leaseNumber, fmt.Sprint("part ", item), fmt.Sprintf(`[{"task_name": "part", "payload": %d, "max_attempts": 1}]`, item), o.NS)
+			k.id, k.leaseNumber, fmt.Sprint("part ", i), fmt.Sprintf(`[{"task_name": "part", "payload": %d, "max_attempts": 1}]`, item), o.NS)
 		o.add(&ledgerTask{id: id, parent: k, item: item, generations: k.generations - 1, dispatches: k.dispatches})
 	}
 	k.generations = 0
@@ -170,15 +179,34 @@ func replaces(other, k *ledgerTask) bool {
 	return other.request > k.request || other.is(gen.TaskStatusReady, gen.TaskStatusRunning)
 }
 
-// respawned reports whether a replacement of a child's parent has spawned the child again.
+// respawned reports whether one later run has spawned a child's work as often as the child's own run.
 func (o *outages) respawned(k *ledgerTask, selected []*ledgerTask) bool {
-	return slices.ContainsFunc(o.tasks, func(other *ledgerTask) bool {
-		return replaces(other, k) && (!other.is(gen.TaskStatusDiscarded) || slices.Contains(selected, other))
-	})
+	own, again := 0, map[*ledgerTask]int{}
+	for _, other := range o.tasks {
+		if other.root() == k.root() && other.work() == k.work() && other.reachable() {
+			own++
+		} else if replaces(other, k) && (!other.is(gen.TaskStatusDiscarded) || slices.Contains(selected, other)) {
+			again[other.root()]++
+		}
+	}
+	return slices.ContainsFunc(o.tasks, func(run *ledgerTask) bool { return again[run] >= max(own, 1) })
 }
 
-// passedOver reports whether a replacement of a child's parent has succeeded, and all children of the replacements can be compared.
+// reachable reports whether neither the task nor an ancestor has been pruned.
+func (k *ledgerTask) reachable() bool { return !k.pruned && (k.parent == nil || k.parent.reachable()) }
+
+// mayBeSpawned reports whether a replacement of one of a child's ancestors is pending.
+func (o *outages) mayBeSpawned(k *ledgerTask) bool {
+	return k.parent != nil && (o.mayBeSpawned(k.parent) || slices.ContainsFunc(o.tasks, func(p *ledgerTask) bool {
+		return replaces(p, k.parent) && p.is(gen.TaskStatusReady, gen.TaskStatusRunning)
+	}))
+}
+
+// passedOver reports whether a replacement of a child's parent has succeeded, and there is no reason to keep the child.
 func (o *outages) passedOver(k *ledgerTask) bool {
+	if k.root().latest || o.mayBeSpawned(k) || slices.ContainsFunc(o.tasks, func(c *ledgerTask) bool { return replaces(c, k) }) {
+		return false
+	}
 	return slices.ContainsFunc(o.tasks, func(p *ledgerTask) bool { return replaces(p, k.parent) && p.is(gen.TaskStatusSuccessful) }) &&
 		!slices.ContainsFunc(o.tasks, func(c *ledgerTask) bool { return c.pruned && c.parent != nil && replaces(c.parent, k.parent) })
 }

@@ -173,7 +173,7 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 		},
 		"a holder after a success without children": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
 			selected, _ = replaceParent(t, e, "")
-			return selected, append(enqueueKeys(t, e, 1), selected[1])
+			return selected, enqueueKeys(t, e, 1)
 		},
 		"a child that continues its parent's key": func(t *testing.T, e *Env) (selected, want []uuid.UUID) {
 			parent, child := failParent(t, e, `"active_key": "1"`, `{"task_name": "send", "active_key": "1", "on_duplicate": "LATEST"}`)
@@ -198,8 +198,8 @@ func TestQ56_SkipsDuplicates(t *testing.T) {
 	} {
 		cases[name+" in SQL"] = func(t *testing.T, e *Env) {
 			selected, want := build(t, e)
-			// Only in this case is a child skipped whose parent's replacement has yet to run.
-			warns := name == "a child whose window has ended"
+			// In these cases, a child of a duplicate has not been spawned again.
+			warns := name == "a child whose window has ended" || strings.HasSuffix(name, "without children")
 			if warnings := retryInSQL(t, e, selected, true); (warnings != "") != warns {
 				t.Errorf("the warnings are %q", warnings)
 			}

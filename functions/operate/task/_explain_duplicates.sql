@@ -2,7 +2,8 @@
 -- Decides which tasks are duplicates (Q56): those that are not the newest request of their active key, and their keyless children. It
 -- returns a row for each of the tasks that is FAILED, LOST or DISCARDED and has an active key, or such a parent and no key, in order of ID.
 -- A bulk retry that skips duplicates leaves out those with a holder_id or a newer_id. Of those, list_duplicates and the recipes of
--- release 0.45 discard the ones that are not awaited, so that field is true for every duplicate that must be kept.
+-- release 0.45 discard the ones that are not awaited, so that field is true for every duplicate that must be kept. It also tells
+-- the children that are no duplicates apart: it is false for those whose parents are duplicates, and a retry warns of them.
 --
 -- Go clients repeat the call until at most one row of each key_hash lacks a newer_id. So a child without a key has its ID as its key_hash.
 -- They then follow newer_id to its end. That exists, because newer_id always names a keyed task, and that of a keyed task a newer one.
@@ -24,6 +25,7 @@ declare
 	v_keyed pgqueue.duplicate_explanation[];
 	v_replacements jsonb; -- for each duplicate, the task that does its work, or its parent's
 	v_undecided jsonb := '{}'::jsonb; -- the duplicate children whose work may not have been spawned again
+	v_passed_over jsonb := '{}'::jsonb; -- the children of duplicates that are no duplicates themselves
 	v_awaited jsonb;
 	v_more jsonb;
 begin
@@ -65,7 +67,7 @@ begin
 		select k from unnest(v_keyed) k
 		where v_replacements ? k.task_id::text and (k.task_id in (select e.task_id from unnest(v_spawns) e)) is true);
 	if cardinality(v_parents) > 0 then
-		select v_replacements || c.duplicates, c.undecided into v_replacements, v_undecided
+		select v_replacements || c.duplicates, c.undecided, c.passed_over into v_replacements, v_undecided, v_passed_over
 		from pgqueue._duplicate_children(p_namespace, v_parents, v_spawns, p_task_ids, p_now) c;
 	end if;
 
@@ -94,7 +96,7 @@ begin
 	end loop;
 
 	return query
-	select distinct d.task_id, d.key_hash, d.holder_id, d.newer_id, v_awaited ? d.task_id::text
+	select distinct d.task_id, d.key_hash, d.holder_id, d.newer_id, v_awaited ? d.task_id::text and not v_passed_over ? d.task_id::text
 	from (
 		select k.task_id, k.key_hash, k.holder_id, k.newer_id from unnest(v_keyed) k
 		union all

@@ -16,6 +16,8 @@ type Duplicates struct {
 	// Count is their number. Two kinds of them are not safe to discard. Awaited counts those with a key that a sequence, group or parent
 	// waits for. Children counts the keyless children that are not known to have been spawned again, or that something waits for.
 	Count, Awaited, Children int
+	// PassedOver counts the children of duplicates that no later run has spawned again. They are retried, and are not part of Count.
+	PassedOver int
 	// Skipped means that the action leaves them as they are.
 	Skipped bool
 	// Holder is the pending task that holds the key of one of them, if any does.
@@ -47,6 +49,11 @@ func keptChild(d pgqueue.DuplicateExplanation) bool {
 	return d.KeyHash == d.TaskID && d.NewerID != nil && d.Awaited
 }
 
+// passedOver reports whether a task is a keyless child that is no duplicate, although its parents are.
+func passedOver(d pgqueue.DuplicateExplanation) bool {
+	return d.KeyHash == d.TaskID && d.NewerID == nil && !d.Awaited
+}
+
 // Reusing returns the action with the duplicates that an earlier plan has found, instead of searching again. That plan must retry the same
 // tasks, or more, with the same options.
 func (a Action) Reusing(earlier *Plan) Action {
@@ -72,6 +79,9 @@ func (p *Plan) readDuplicates(ctx context.Context, ids []pgqueue.TaskID) error {
 	p.keyed = make(map[pgqueue.TaskID]pgqueue.DuplicateExplanation, len(found))
 	w := &p.Warnings.Duplicates
 	for _, d := range found {
+		if passedOver(d) {
+			w.PassedOver++
+		}
 		if p.keyed[d.TaskID] = d; duplicateReason(d) == "" {
 			continue
 		}
