@@ -92,7 +92,11 @@ func (o *outages) request(t *testing.T) {
 		{key: "plain"}, {key: "latest", latest: true}, {key: "parent", generations: 2}, {key: "dispatcher", generations: 2, dispatches: true},
 		{key: "latest dispatcher", latest: true, generations: 2, dispatches: true},
 	} {
-		if o.random.IntN(2) == 0 {
+		// A task whose payload is replaced starts over and forgets its children, which the ledger does not model.
+		startsOver := k.latest && slices.ContainsFunc(o.tasks, func(c *ledgerTask) bool {
+			return c.parent != nil && c.parent.key == k.key && c.parent.is(gen.TaskStatusReady)
+		})
+		if o.random.IntN(2) == 0 || startsOver {
 			continue
 		}
 		o.requests++
