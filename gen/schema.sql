@@ -1448,10 +1448,10 @@ create table pgqueue.task_view ( -- view
 
 -- Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. If
 -- the type is declared with LATEST, the task that a later request has to follow gets it: a running one, or else the one that would start
--- last. The others still run, and can run after a newer payload, for example if they fail. To rule that out, discard them and enqueue the
--- current payload. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no
--- key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here until
--- maintenance has discarded it. namespace: default 'default'.
+-- last. The others still run, and can run after a newer payload, for example if they fail, or wait in another queue or under another
+-- fairness key. To rule that out, discard them and enqueue the current payload. Returns one row per task, showing that it was adopted, that
+-- another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to
+-- repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default 'default'.
 create function pgqueue.adopt_pending(task_name text, namespace text default null) returns setof pgqueue.adoption;
 
 -- Moves one batch of finished tasks to the history and adds them to the statistics. No task is deleted, and every function still finds
