@@ -65,7 +65,8 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	}
 	err := l.pools.route.tracker.withConn(limited, l.config, func(other *pgx.Conn) (err error) {
 		for round := 0; round < 5 && err == nil; round++ {
-			err = errors.Join(expect(limited, other, false), expect(limited, conn, true))
+			// conn reads twice. If the connections only alternated, a pooler that rotates two sessions would give each the same one every time.
+			err = errors.Join(expect(limited, other, false), expect(limited, conn, true), expect(limited, conn, true))
 		}
 		return err
 	})
