@@ -54,8 +54,8 @@ begin
 	select jsonb_agg(jsonb_build_object('id', r.id, 'work', r.hash, 'rank', r.rank, 'status', r.status, 'keeps', r.keeps)) into v_tasks
 	from (
 		select q.id, q.hash, q.status, row_number() over by_rank as rank, bool_or(q.id in (select unnest(v_ids))) over by_rank as needed,
-			count(q.requested_at) over (partition by q.hash order by q.status in ('READY', 'RUNNING') desc, q.payload_time desc, q.id desc) > 0
-				as keeps
+			count(q.requested_at) over (partition by q.hash order by q.status in ('READY', 'RUNNING') desc, q.payload_time desc,
+				q.id desc) > 0 as keeps
 		from requests q
 		window by_rank as (partition by q.hash order by q.status in ('READY', 'RUNNING'), q.payload_time, q.id)
 	) r
