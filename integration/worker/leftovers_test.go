@@ -153,15 +153,15 @@ func TestL42_LeftoversOfStepTx(t *testing.T) {
 			return pipeline.Sync, nil
 		}, pgqueue.Failed, false, "closed"},
 		{"goroutine in a call", func(tx pgx.Tx) (late, error) {
-			copying, resume, done := make(chan struct{}), make(chan struct{}), make(chan error)
+			resume, done := make(chan struct{}), make(chan error)
 			go func() {
 				done <- ErrorOf(tx.CopyFrom(context.Background(), pgx.Identifier{"public", "copied"}, []string{"n"}, pgx.CopyFromFunc(func() ([]any, error) {
-					close(copying)
 					<-resume
 					return nil, nil
 				})))
 			}()
-			<-copying
+			// Ask the server, because pgx calls the function above before it has taken the connection.
+			r.AwaitRow(t, "select from pg_catalog.pg_stat_activity where datname = current_database() and query like 'copy %'")
 			return func() error {
 				close(resume)
 				return <-done
