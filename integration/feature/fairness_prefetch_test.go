@@ -51,13 +51,16 @@ func TestJ1_TurnsBesidePrefetching(t *testing.T) {
 // L14, L17: a queue keeps its turn if a claim that has filled its slots finds only tasks there that it cannot prefetch.
 func TestL14_TurnBesidePrefetching(t *testing.T) {
 	t.Parallel()
-	q := NewFairnessEnv(t)
-	q.Worker = Value[uuid.UUID](t, q.Pool, "select pgqueue.open_lease('w', queues => '{*}', namespace => $1::text)", q.NS)
-	q.Load(t, "a", 1, `"queue": "a"`)
-	q.Load(t, "b", 5, `"queue": "b"`, `"max_attempts": 1`)
-	q.Load(t, "c", 5, `"queue": "c"`)
-	if got := prefetchTurns(t, q, 1, 3) + prefetchTurns(t, q, 1, 0); got != "ab" {
-		t.Errorf("the turns were %s, want ab", got)
+	env := NewFairnessEnv(t)
+	for _, key := range []string{"b", "-"} { // with and without a fairness key
+		q := env.InNewNamespace(t)
+		q.Worker = Value[uuid.UUID](t, q.Pool, "select pgqueue.open_lease('w', queues => '{*}', namespace => $1::text)", q.NS)
+		q.Load(t, "a", 1, `"queue": "a"`)
+		q.Load(t, key, 5, `"queue": "b"`, `"max_attempts": 1`)
+		q.Load(t, "c", 5, `"queue": "c"`)
+		if got := prefetchTurns(t, q, 1, 3) + prefetchTurns(t, q, 1, 0); got != "a"+key {
+			t.Errorf("the turns were %s, want a%s", got, key)
+		}
 	}
 }
 
