@@ -18,6 +18,9 @@ const progressTurns = 3
 // progressBound is B: how long a task may be skipped after it has become startable (S25).
 const progressBound = 3 * time.Second
 
+// progressSurge is how many tasks larger than all before it a claim can be, and still find every tenant's turns prepared (J1).
+const progressSurge = 100
+
 // progressChecker compares polls with the ledger.
 type progressChecker struct {
 	*progressLedger
@@ -34,8 +37,9 @@ type progressRotationID struct {
 }
 
 type progressRotation struct {
-	claims []time.Duration // when it has started tasks
-	behind map[string]*progressLag
+	claims  []time.Duration // when it has started tasks
+	largest int             // the most tasks that one of those claims has started
+	behind  map[string]*progressLag
 }
 
 // progressLag is how far other tenants have got ahead of one, while that one has had an overdue task.
@@ -191,7 +195,9 @@ func (c *progressChecker) checkShares(w *progressWorkerPlan, started []*progress
 // free, and while it has such tasks, any start ends its lag.
 func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotationID, starts map[string][]*progressTask) {
 	r := c.rotations[id]
-	r.claims = append(r.claims, c.now)
+	started := slices.Concat(slices.Collect(maps.Values(starts))...)
+	surge := len(started) > r.largest+progressSurge
+	r.claims, r.largest = append(r.claims, c.now), max(r.largest, len(started))
 	old, _ := slices.BinarySearch(r.claims, c.now-progressBound)
 	if old == 0 {
 		r.behind = nil
@@ -212,6 +218,9 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 	behind := map[string]*progressLag{}
 	for _, tenant := range slices.Sorted(maps.Keys(left)) {
 		c.checkOrder(w, starts[tenant], left[tenant])
+		if surge && c.preparedForOthers(left[tenant][0], started) {
+			continue
+		}
 		lag := r.behind[tenant]
 		if lag == nil || lag.limited > 0 && len(starts[tenant]) > 0 {
 			lag = &progressLag{turns: map[string]float64{}}
@@ -232,6 +241,18 @@ func (c *progressChecker) checkRotation(w *progressWorkerPlan, id progressRotati
 		}
 	}
 	r.behind = behind
+}
+
+// preparedForOthers reports whether another tenant waits for one of the task's keys too, but has used its turns for tasks without that key.
+// Maintenance divides a key's free capacity among the tenants that wait for it, so a much larger claim can exhaust this tenant's part.
+// The model allows J1's exception for such claims only in this case.
+func (c *progressChecker) preparedForOthers(task *progressTask, started []*progressTask) bool {
+	return slices.ContainsFunc(task.keys, func(key string) bool {
+		return slices.ContainsFunc(started, func(s *progressTask) bool {
+			waits := func(p *progressTask) bool { return p.tenant == s.tenant && slices.Contains(p.keys, key) }
+			return s.tenant != task.tenant && !slices.Contains(s.keys, key) && slices.ContainsFunc(c.pending, waits)
+		})
+	})
 }
 
 // checkOrder checks that a poll has started none of a tenant's tasks ahead of the older ones among those that it has left overdue (J1).
