@@ -12,6 +12,7 @@ import sqlalchemy
 
 import worker as pgqueue
 from fixtures import PATIENCE, URL, Queue
+from worker.connector import Connector
 from worker.database import Database
 from worker.testing import TestTask
 
@@ -27,10 +28,18 @@ class Outages(Queue):
             return params()
 
         self.settings = {"connect_params": connect_params}
+        self.connecting, connect = threading.Lock(), Connector.connect
+
+        def connect_in_turn(*args):
+            with self.connecting:
+                return connect(*args)
+
+        self.enterContext(patch.object(Connector, "connect", connect_in_turn))
 
     def disconnect(self):
         sql = "select count(pg_terminate_backend(pid)) from pg_stat_activity where application_name = %s"
-        self.down = True
+        with self.connecting:  # a connection that is being opened would survive the outage
+            self.down = True
         self.eventually(lambda: not self.value(sql, self.namespace))
 
     def test_a_transaction_waits_for_the_server(self):
