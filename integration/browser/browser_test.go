@@ -244,12 +244,20 @@ func (s *site) tabTo(words string) {
 
 func (s *site) press(keys string) {
 	s.t.Helper()
+	s.awaitFirstFrame()
 	s.do("press a key", chromedp.KeyEvent(keys))
 }
 
 func (s *site) click(selector string) {
 	s.t.Helper()
+	s.awaitFirstFrame()
 	s.do("click on "+selector, chromedp.Click(selector))
+}
+
+// awaitFirstFrame waits until a user could see the page. The browser applies autofocus only then, and skips it after an earlier click.
+func (s *site) awaitFirstFrame() {
+	s.t.Helper()
+	s.await("the page is rendered", "(requestAnimationFrame(() => window.rendered = true), window.rendered)")
 }
 
 // emulateDisplay sets the window's width and the preferred color scheme.
