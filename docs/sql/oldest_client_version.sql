@@ -1,0 +1,1 @@
+select pgqueue.oldest_client_version();
