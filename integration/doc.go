@@ -17,7 +17,7 @@
 //	             Ordering            fairness*, sequence*, schedule*, expiry*
 //	             Workflows           group*, step*, children*, failure_*, await
 //	             Several at once     combined_*, pairs_* (every pair of features)
-//	worker       Go client           client*, router, otel*, deprecated
+//	worker       Go client           client*, router, otel*
 //	             Go worker           all other files
 //	operate      Operations          inspect*, explain, diagnose*, repair_*, outage_*, retry_tools, halts, audit*, metrics, release
 //	             CLI and web UI      cli*, demo, ui*

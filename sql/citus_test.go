@@ -13,7 +13,7 @@ import (
 )
 
 // Upgrading a Citus database that an older release created must preserve its rows and grants. Afterward the queue must work on every node,
-// and the older release's CLI must still work.
+// and the previous release's CLI must still work.
 func TestCitusUpgrade(t *testing.T) {
 	if !cluster.Available() {
 		t.Skip("needs Citus: set " + cluster.BinEnv)
@@ -31,6 +31,9 @@ func TestCitusUpgrade(t *testing.T) {
 			conn := conns[0]
 			command(t, ".", old, "migrate", "--database-url", c.URL())
 			execute(t, conn, string(data))
+			if version >= firstWithSettings { // migration 047 converts this declaration
+				execute(t, conn, "select pgqueue.declare_task('report', keep_limits => true, release => 1)")
+			}
 			execute(t, conn, "select pgqueue.distribute(4)")
 			execute(t, conn, "create role tenant; select pgqueue.grant_producer('tenant', namespace => 'b')")
 			before := value[string](t, conn, storedRows)
@@ -40,6 +43,7 @@ func TestCitusUpgrade(t *testing.T) {
 			wantResult(t, conn, strings.TrimSuffix(`select bool_and(r.success)::text
 				from unnest('{pgqueue.rotation,pgqueue.queue,pgqueue.chore,pgqueue.unique_lock}'::regclass[]) t,
 					run_command_on_placements(t, 'alter table %s alter column namespace set statistics 0') r;`, ";"), "true")
+			wantResult(t, conn, "select count(*) from pgqueue.declaration where history::text like '%keep_limits%'", "0")
 			for _, node := range conns {
 				wantSameDump(t, "rows", value[string](t, node, storedRows), before)
 				wantResult(t, node, "select count(*) from pg_proc where pronamespace = 'pgqueue'::regnamespace and has_function_privilege('public', oid, 'execute')", "0")
@@ -54,6 +58,9 @@ func TestCitusUpgrade(t *testing.T) {
 			}
 			execute(t, conn, "select citus_drain_node(host, port) from pgqueue.namespace_node()")
 			wantSameDump(t, "rows after a move", value[string](t, conn, storedRows), before)
+			if version != previousRelease(t) {
+				old = current
+			}
 			for _, server := range c.Servers {
 				for _, line := range []string{"enqueue old", "work --exec true --drain", "stats", "tasks", "reap", "prune"} {
 					command(t, ".", old, append(strings.Fields(line), "--database-url", server.TCPURL)...)

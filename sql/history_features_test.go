@@ -70,9 +70,10 @@ func TestHistoryUnfinishedFeatures(t *testing.T) {
 	}
 }
 
+const firstWithSettings = 35
+
 // The costs, release numbers, shared keys, logs and codec keys that a release has stored still apply after the upgrade.
 func TestHistoryStoredSettings(t *testing.T) {
-	const firstWithSettings = 35
 	const shown = `select concat_ws(E'\n',
 		(select json_agg(t order by t.id) from pgqueue.task_view t),
 		(select json_agg(d order by d.name) from pgqueue.list_declarations() d),
@@ -95,6 +96,8 @@ func TestHistoryStoredSettings(t *testing.T) {
 		wantResult(t, conn, queue, "second")
 		execute(t, conn, "select pgqueue.withdraw_release(2)")
 		wantResult(t, conn, queue, "first")
+		wantResult(t, conn, "select row(queue, priority, resource_keys, expires_after) from pgqueue.task_type where name = 'report'",
+			"(first,,{db},01:00:00)")
 
 		wantResult(t, conn, "select disposition from pgqueue.enqueue('fulfill_order', active_key => 'order:42')", "REUSED")
 		wantResult(t, conn, "select l.log from pgqueue.task_view t, pgqueue.list_attempt_logs(t.id) l", `"last line"`)

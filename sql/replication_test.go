@@ -223,9 +223,8 @@ func TestU2_MisconfiguredPublications(t *testing.T) {
 	}
 }
 
-// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/operate/copies.md. If the upgrade starts
-// from a schema version below 9, the subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught
-// up.
+// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/operate/copies.md. The
+// subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught up.
 func TestHistoryReplicaUpgrade(t *testing.T) {
 	data, err := os.ReadFile("testdata/released_data.sql")
 	if err != nil {
@@ -236,6 +235,8 @@ func TestHistoryReplicaUpgrade(t *testing.T) {
 		scenarios := []string{"publisher first", "subscriber first"}
 		if version == 4 {
 			scenarios = append(scenarios, "subscriber behind", "via root")
+		} else if version == previousRelease(t) {
+			scenarios = append(scenarios, "subscriber behind")
 		}
 		for _, scenario := range scenarios {
 			t.Run(fmt.Sprint(version, "/", scenario), func(t *testing.T) {
@@ -259,7 +260,7 @@ func (r replica) upgrade(t *testing.T, version int, scenario string) {
 	const enqueue = "select pgqueue.enqueue('meanwhile', queue => 'meanwhile')"
 	upgradeEarly := func() {
 		err := migrateTo(t.Context(), to, mustLoad(t), func(string) {})
-		if rejected := err != nil && strings.Contains(err.Error(), "upgrade the publisher first"); rejected != (version < 9) || err != nil && !rejected {
+		if err == nil || !strings.Contains(err.Error(), "upgrade the publisher first") {
 			t.Fatalf("upgrading the subscriber early: %v", err)
 		}
 	}
@@ -272,7 +273,7 @@ func (r replica) upgrade(t *testing.T, version int, scenario string) {
 			return value[bool](t, r.to, "select pid is null from pg_stat_subscription where subname = current_database()")
 		})
 	}
-	execute(t, from, enqueue)
+	execute(t, from, enqueue+"; select pgqueue.declare_task('meanwhile')")
 	if version == legacyVersion {
 		r.awaitChanges(t)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 )
@@ -65,6 +66,13 @@ func checkVersion(ctx context.Context, conn *pgx.Conn, version int) (pgqueue.Fin
 		f.Description = fmt.Sprintf("The schema is at version %d, but this binary requires version %d.", version, own)
 	case version > own:
 		f.Description = fmt.Sprintf("The schema is at version %d, newer than this binary's (%d).", version, own)
+		oldest, err := gen.OldestClientVersion(ctx, conn)
+		if err != nil {
+			return f, err
+		}
+		if oldest > own {
+			f.Severity, f.Remedy = pgqueue.SeverityWarning, new(fmt.Sprintf("Update pgqueue to 0.%d or newer", oldest))
+		}
 	default:
 		f.Description = fmt.Sprintf("This binary and the database both use schema version %d.", version)
 	}

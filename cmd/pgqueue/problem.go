@@ -139,7 +139,9 @@ func explain(err error) problem {
 	case isServer:
 		return problem{Code: server.Code, Message: "server error: " + server.Message, Hint: commandHints.Replace(server.Hint)}
 	case errors.Is(err, pgqueue.ErrSchema):
-		return problem{Message: strings.TrimSuffix(strings.TrimPrefix(err.Error(), "pgqueue: "), ": run pgqueue migrate"), Hint: migrateHint}
+		if message, outdated := strings.CutSuffix(err.Error(), ": run pgqueue migrate"); outdated {
+			return problem{Message: strings.TrimPrefix(message, "pgqueue: "), Hint: migrateHint}
+		}
 	}
 	return problem{Message: strings.TrimPrefix(err.Error(), "pgqueue: ")}
 }

@@ -28,7 +28,7 @@ var (
 var allowedJoins = map[string]string{
 	"docs/clients/plain-sql.md":                       "pgqueue.enqueue(…)",              // the warning itself
 	"clients/python/worker/django/actions.py":         "pgqueue.run_now(g.ids",           // one row, and no filter
-	"functions/operate/diagnose/_diagnose_queues.sql": "pgqueue.change_tasks(f.task_ids", // likewise, and released CLIs match the text
+	"functions/operate/diagnose/_diagnose_queues.sql": "pgqueue.change_tasks(f.task_ids", // likewise, and the CLI matches the text
 }
 
 // TestNoWriterIsJoined: in pages, examples, comments, remedies and clients, a public function that writes is never one of several items

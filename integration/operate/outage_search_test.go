@@ -41,9 +41,8 @@ func TestSearch_Filters(t *testing.T) {
 	WantMatches(t, c, filter{ResourceKey: "tenant:35"}, ids[0])
 	WantMatches(t, c, filter{ResourceKey: "tenant:*"}, ids[0], ids[1])
 
-	// The filters Error and Payload keep their strict matching, for backward compatibility. Error matches only the whole error, with # in
-	// place of numbers. Payload matches only a literal substring of the jsonb text, which has a space after each colon. So only "HTTP #"
-	// finds tasks here.
+	// The filters Error and Payload match strictly. Error matches only the whole error, with # in place of numbers. Payload matches only
+	// a literal substring of the jsonb text, which has a space after each colon. So only "HTTP #" finds tasks here.
 	WantMatches(t, c, filter{Error: "connection refused"})
 	WantMatches(t, c, filter{Error: "HTTP 503"})
 	WantMatches(t, c, filter{Error: "HTTP #"}, failed[1], retrying[0])

@@ -179,3 +179,22 @@ func TestQ55_BoundedReads(t *testing.T) {
 		}
 	}
 }
+
+func TestUI_ActionsThatChangeNothing(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	e := NewEnv(t, RealClock, pgtest.Private())
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	id := e.Create(t, e.Active("k"))
+	e.Claim(t, e.Pool, e.Lease(t, time.Minute), id)
+	Exec(t, e.Pool, "select pgqueue.await_signal($1, 1, 'paid', '1 hour', namespace => $2)", id, e.NS)
+	Exec(t, e.Pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.NS)
+	site.Get(t, site.PostAction(t, "run", id, nil).RedirectPath(t), http.StatusOK, "had no effect", "Waits for signal")
+
+	for do, function := range map[string]string{"run": "run_now", "retry": "retry", "discard": "discard", "cancel": "cancel"} {
+		Exec(t, e.Pool, "alter function pgqueue."+function+" rename to gone_"+function)
+		if got := site.PostAction(t, do, id, nil); got.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("%s with a database error: %s, want 503\n%s", do, got.Status, got.Text)
+		}
+	}
+}

@@ -31,10 +31,34 @@
 	end if;
 {{- end }}
 
+{{- /*
+A subscriber must first apply what the publisher wrote before its own upgrade. It would ignore changes to pgqueue.task after migration
+009, and stop at a change to a column that migration 047 drops. The publisher's version row shows that all of that has arrived.
+*/ -}}
+{{- define "check subscriber" }}
+do $$
+declare
+	v_subscription name;
+begin
+	select s.subname into v_subscription
+	from pg_subscription_rel r
+	join pg_subscription s on s.oid = r.srsubid
+	where r.srrelid in (to_regclass('pgqueue.task'), to_regclass('pgqueue.task_type'))
+		and not exists (select from pgqueue.schema_migration m where m.version >= 47);
+	if found then
+		raise exception 'subscription % replicates the queue into this database: upgrade the publisher first, or tasks would be lost',
+				quote_ident(v_subscription)
+			using hint = 'Nothing was changed. Try again when the subscription has caught up with the publisher''s upgrade, or drop it if '
+				'it is no longer used. See "Upgrading a replica" in docs/operate/copies.md.';
+	end if;
+end
+$$;
+{{ end }}
+
 {{- /* Everything that can reject an upgrade from .From. It changes nothing. */ -}}
 {{- define "check upgrade" }}
 {{- template "check shape" . }}
-{{- if lt .From 9 }}{{ template "check subscriber" }}{{ end }}
+{{- if lt .From 47 }}{{ template "check subscriber" }}{{ end }}
 {{- end }}
 
 {{- /* Makes pg_dump include the rows of the extension's tables. The schema_* tables are excluded, because the script fills them. */ -}}

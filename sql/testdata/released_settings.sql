@@ -9,6 +9,10 @@ select pgqueue.claim(:'lease', queues => '{cost}', max_tasks => 2);
 select pgqueue.declare_task('thumbnail', queue => 'first', release => 1);
 select pgqueue.declare_task('thumbnail', queue => 'second', release => 2);
 
+-- The declaration of release 1 keeps the limits that it omits, and resets the rest.
+select pgqueue.declare_task('report', queue => 'first', keep_limits => true, release => 1);
+select pgqueue.declare_task('report', priority => 5, resource_keys => '{db}', expires_after => '1 hour', release => 2);
+
 select pgqueue.enqueue('process_order', active_key => 'order:42');
 select pgqueue.share_keys('fulfill_order', former_name => 'process_order');
 

@@ -13,7 +13,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_payloads', list_payloads.namespace);
 begin
-	perform pgqueue._check_id_count(list_payloads.task_ids);
+	perform pgqueue._check_id_count('task_ids', list_payloads.task_ids, 10000);
 	return query
 	select i.id, case when list_payloads.hashes_only is not true then t.payload end, pgqueue._sha256(t.payload)
 	from unnest(list_payloads.task_ids) with ordinality i (id, ordinal)
