@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
@@ -103,11 +102,8 @@ func fromSQL(name string, value json.RawMessage) (string, json.RawMessage, error
 // parseLine parses a JSON object into a request. Unknown and duplicate fields are errors. A field whose value is null counts as not set,
 // except for payload and metadata, which accept any JSON value.
 func parseLine(line []byte) (request, error) {
-	if !utf8.Valid(line) {
-		return nil, errors.New("it is not valid UTF-8")
-	}
-	if !json.Valid(line) {
-		return nil, syntaxError(line)
+	if err := parse.CheckJSON(line); err != nil {
+		return nil, fmt.Errorf("it is not valid JSON: %w", err)
 	}
 	d := json.NewDecoder(bytes.NewReader(line))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
@@ -148,14 +144,6 @@ func unknownField(name string) error {
 		known[i] = m.name
 	}
 	return fmt.Errorf("unknown field %q; valid fields are %s", name, strings.Join(known, ", "))
-}
-
-func syntaxError(text []byte) error {
-	offset, cause := parse.JSONError(text)
-	if offset == len(text) {
-		return fmt.Errorf("it is not valid JSON: %s", cause)
-	}
-	return fmt.Errorf("it is not valid JSON: %s, at byte %d", cause, offset+1)
 }
 
 // withDefaults returns the defaults, overridden by the fields of r.

@@ -129,8 +129,8 @@ func (a *app) jsonArgument(name, arg string) (text json.RawMessage, err error) {
 			return nil, err
 		}
 	}
-	if offset, cause := parse.JSONError(text); cause != "" {
-		return nil, usagef("%s is not JSON: %s, at byte %d", name, cause, offset+1)
+	if err := parse.CheckJSON(text); err != nil {
+		return nil, usagef("%s is not JSON: %v", name, err)
 	}
 	return text, nil
 }

@@ -2,8 +2,6 @@ package pgqueueui
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"maps"
 	"net/http"
 	"net/url"
@@ -18,8 +16,8 @@ import (
 
 // filterFrom converts the query parameters of the search form to a task filter. It returns a userError for an invalid value.
 func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
-	payload, badPayload := field(query, "payload_contains", jsonValue)
-	metadata, badMetadata := field(query, "metadata_contains", jsonValue)
+	payload, badPayload := jsonField(query, "payload_contains", "payload filter")
+	metadata, badMetadata := jsonField(query, "metadata_contains", "metadata filter")
 	since, badSince := field(query, "since", timeOrAge)
 	until, badUntil := field(query, "until", timeOrAge)
 	workflow, badWorkflow := field(query, "workflow", parse.ID)
@@ -28,7 +26,7 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 		ResourceKey: query.Get("resource"), FairnessKey: query.Get("fairness"),
 		AwaitedSignal: query.Get("signal"), SequenceKey: query.Get("sequence"), Workflow: workflow,
 		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
-		Payload: query.Get("payload"), PayloadContains: orZero(payload), MetadataContains: orZero(metadata),
+		Payload: query.Get("payload"), PayloadContains: payload, MetadataContains: metadata,
 		CreatedFrom: orZero(since), CreatedBefore: orZero(until), DiscardReason: pgqueue.DiscardReason(query.Get("discard_reason")),
 	}
 	for _, text := range query["status"] {
@@ -80,13 +78,6 @@ func searchOf(query url.Values) url.Values {
 		return name != "status" && (query.Get(name) == "" || !slices.Contains(filterFields, name))
 	})
 	return search
-}
-
-func jsonValue(text string) (json.RawMessage, error) {
-	if !json.Valid([]byte(text)) {
-		return nil, errors.New(`it must be JSON, such as {"tenant": "t35"}`)
-	}
-	return json.RawMessage(text), nil
 }
 
 func timeOrAge(text string) (time.Time, error) {
