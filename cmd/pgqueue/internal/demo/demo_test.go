@@ -40,8 +40,8 @@ func small(t *testing.T, db *pgtest.DB, out *strings.Builder) Options {
 		t.Fatal(err)
 	}
 	return Options{
-		DatabaseURL: db.URL(), Limit: 400, Producers: 4, Workers: 3, Redeliver: -1, Spread: 1500 * time.Millisecond, JSON: true,
-		Out: out, Log: t.Output(), logs: []packageLog{}, worker: []string{self, testWorker},
+		DatabaseURL: db.URL(), Limit: 400, Producers: 4, Workers: 3, Spread: 1500 * time.Millisecond, JSON: true,
+		Out: out, Log: t.Output(), worker: []string{self, testWorker},
 	}
 }
 
@@ -192,7 +192,7 @@ func TestWorkerFailures(t *testing.T) {
 func TestOptions(t *testing.T) {
 	t.Parallel()
 	for _, o := range []Options{
-		{Workers: 3}, {Producers: 4, Workers: 1}, {Producers: 4, Workers: 3, Limit: -1},
+		{Workers: 3}, {Producers: 4, Workers: 1}, {Producers: 4, Workers: 3, Limit: -1}, {Producers: 4, Workers: 3, Redeliver: -1},
 		{Producers: 4, Workers: 3, Redeliver: 101}, {Producers: 4, Workers: 3, Spread: -1}, {Producers: 4, Workers: 3, Spread: time.Hour},
 	} {
 		if err := o.check(); err == nil {

@@ -2,10 +2,14 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/pgqueue/pgqueue/internal/parse"
 )
 
 // The default JSON fields from which the demo reads each line's active key and window key.
@@ -19,8 +23,8 @@ type keyFields struct {
 	active, window string
 }
 
-// readNDJSON creates an event for each line that is a JSON object. It stops after limit events, unless limit is 0.
-func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
+// readEvents creates an event for each record that is a JSON object, and skips the others. It stops after limit events, unless limit is 0.
+func readEvents(r io.Reader, fields keyFields, limit int) (input, error) {
 	if fields.active == "" {
 		fields.active = DefaultActiveKeyField
 	}
@@ -31,33 +35,37 @@ func readNDJSON(r io.Reader, fields keyFields, limit int) (input, error) {
 		task: "event",
 		keys: fmt.Sprintf("active key: field %q; window key: field %q", fields.active, fields.window),
 	}
-	first := true
-	err := lines(r, func(line []byte) bool {
-		if first {
-			line, first = bytes.TrimPrefix(line, []byte("\ufeff")), false
+	for record, err := range parse.Records(r) {
+		if err != nil {
+			return input{}, err
 		}
-		line = bytes.TrimSpace(line)
-		if len(line) == 0 {
-			return true
+		e, err := parseObject(record.JSON, fields)
+		if err != nil {
+			if in.skipped++; in.skipped == 1 {
+				in.firstSkipped = fmt.Errorf("line %d: %w", record.Line, err)
+			}
+			continue
 		}
-		e, ok := parseObject(line, fields)
-		if !ok {
-			in.skipped++
-			return true
+		if in.events = append(in.events, e); len(in.events) == limit {
+			break
 		}
-		in.events = append(in.events, e)
-		return limit <= 0 || len(in.events) < limit
-	})
-	return in, err
+	}
+	if len(in.events) == 0 {
+		return input{}, cmp.Or(in.firstSkipped, errors.New("the file has no JSON object"))
+	}
+	return in, nil
 }
 
-// parseObject creates an event from a line, or returns false if the line is not a JSON object. If a key's field is missing, null or empty,
-// the event does not get that key. An event with neither key is deduplicated by its whole payload.
-func parseObject(line []byte, fields keyFields) (event, bool) {
-	if line[0] != '{' || !json.Valid(line) {
-		return event{}, false
+// parseObject creates an event from a JSON object. If a key's field is missing, null or empty, the event does not get that key. An event
+// with neither key is deduplicated by its whole payload.
+func parseObject(text []byte, fields keyFields) (event, error) {
+	if err := parse.CheckJSON(text); err != nil {
+		return event{}, fmt.Errorf("it is not valid JSON: %w", err)
 	}
-	return event{payload: line, activeKey: jsonField(line, fields.active), windowKey: jsonField(line, fields.window)}, true
+	if text[0] != '{' {
+		return event{}, errors.New("it is not a JSON object")
+	}
+	return event{payload: text, activeKey: jsonField(text, fields.active), windowKey: jsonField(text, fields.window)}, nil
 }
 
 // jsonField returns the value at a dot-separated path in a JSON object, for use as an active or window key: a string's contents, or the
