@@ -37,70 +37,70 @@ print(site)`}, libraries...)...)
 	return filepath.Join(dir, "bin/python"), site
 }
 
-// installEachWay installs the package in a folder of source from a git URL, a path and a wheel, each into a new environment, and passes
-// that one's interpreter to check. pip has no index, so the environment gets its libraries from base.
-func installEachWay(t *testing.T, base, source, folder, extra string, libraries []string, check func(t *testing.T, way, python string)) {
-	t.Helper()
+// installPython installs the package of source from a git URL, a path and a wheel, each into a new environment without psycopg2, and runs
+// the examples of docs/clients/python.md. pip has no index, so the environment gets its libraries from pythonWithLibraries.
+func installPython(t *testing.T, source string) {
+	const pagePath = "docs/clients/python.md"
+	base, page := pythonWithLibraries(t), readText(t, "..", pagePath)
 	pip := func(t *testing.T, args ...string) {
 		t.Helper()
 		args = append([]string{"-m", "pip", "--quiet", "--no-cache-dir"}, args...)
 		outputIn(t, t.TempDir(), base, append(args, "--no-index", "--no-build-isolation", "--no-deps")...)
 	}
-	archives, path := t.TempDir(), filepath.Join(source, folder)
+	archives, path := t.TempDir(), filepath.Join(source, "clients/python")
 	pip(t, "wheel", "--wheel-dir", archives, path)
-	url := "git+file://" + source + "@" + outputIn(t, source, "git", "rev-parse", "HEAD") + "#subdirectory=" + folder
-	if extra != "" {
-		url = "pgqueue" + extra + " @ " + url
-	}
+	url := "git+file://" + source + "@" + outputIn(t, source, "git", "rev-parse", "HEAD") + "#subdirectory=clients/python"
 	wheel := filepath.Join(archives, "pgqueue-"+projectVersion(t)+"-py3-none-any.whl")
-	for way, spec := range map[string]string{"git": url, "path": path + extra, "wheel": wheel} {
+	for way, spec := range map[string]string{"git": "pgqueue[psycopg] @ " + url, "path": path + "[psycopg]", "wheel": wheel} {
 		t.Run(way, func(t *testing.T) {
-			python, site := pythonEnvironment(t, base, libraries...)
+			python, site := pythonEnvironment(t, base, "psycopg", "psycopg_c", "typing_extensions", "asyncpg")
 			pip(t, "install", "--no-compile", "--target", site, spec)
 			wantInstalled(t, filepath.Join(site, "pgqueue"), "../clients/python/worker")
-			got := outputIn(t, site, python, "-c", `import importlib.metadata as m, pgqueue
-print(pgqueue.__version__, *(f.read_text() for f in m.files("pgqueue") if f.name == "LICENSE"))`)
-			if want := projectVersion(t) + " " + strings.TrimSpace(readText(t, "../LICENSE")); got != want {
-				t.Errorf("the package has\n%s\nwant\n%s", got, want)
+			wantMetadata(t, python)
+			if way == "wheel" {
+				runPythonPage(t, page, python)
+				t.Run("released page", func(t *testing.T) { runPythonPage(t, releasedText(t, pagePath), python) })
+			} else {
+				runOrderExample(t, page, python)
 			}
-			check(t, way, python)
 		})
 	}
 }
 
-func wantRequirements(t *testing.T, python, want string) {
+// wantMetadata checks the version, the license and the requirements of the installed package.
+func wantMetadata(t *testing.T, python string) {
 	t.Helper()
-	got := outputIn(t, t.TempDir(), python, "-c", `import importlib.metadata as m, re
-print(*(re.sub("[ ()'\"]", "", r) for r in m.requires("pgqueue") if "psycopg" in r or "extra" not in r))`)
-	if got != want {
-		t.Errorf("the package requires %s, want %s", got, want)
+	got := outputIn(t, t.TempDir(), python, "-c", `import importlib.metadata as m, pgqueue, re
+print(*(re.sub("[ ()'\"]", "", r) for r in m.requires("pgqueue") if "psycopg" in r or "extra" not in r))
+print(pgqueue.__version__, *(f.read_text() for f in m.files("pgqueue") if f.name == "LICENSE"))`)
+	const requirements = "psycopg>=3.1;extra==psycopg psycopg2>=2.9;extra==psycopg2"
+	if want := requirements + "\n" + projectVersion(t) + " " + strings.TrimSpace(readText(t, "../LICENSE")); got != want {
+		t.Errorf("the package has\n%s\nwant\n%s", got, want)
 	}
 }
 
-// installReleasedPython runs the install commands and the examples that releases have documented, with only psycopg2.
-func installReleasedPython(t *testing.T, source string) {
-	installEachWay(t, debianPython, source, "examples/python", "", []string{"psycopg2"}, func(t *testing.T, way, python string) {
-		wantRequirements(t, python, "psycopg2>=2.9")
-		if way == "wheel" {
-			runDocumentedOrderExamples(t, python, "python", t.TempDir(), ".py")
-		}
-	})
-}
+// runOrderExample runs the first two examples in the text of the Python page. The first is a worker, and the second is a producer that
+// places an order and pays for it.
+func runOrderExample(t *testing.T, page, python string) {
+	t.Helper()
+	blocks := regexp.MustCompile("(?s)```python\n(.*?)```").FindAllStringSubmatch(page, 2)
+	if len(blocks) != 2 || strings.Count(blocks[0][1], "\n") > 20 {
+		t.Fatalf("want a worker of at most 20 lines and a producer: %q", blocks)
+	}
+	app, s := t.TempDir(), newExampleEnv(t, "")
+	worker := s.example(t, python, writeText(t, app, "worker.py", blocks[0][1]))
+	s.succeeds(t, python, writeText(t, app, "producer.py", blocks[1][1]))
+	s.await(t, worker, "ship the order", "pgqueue.task, public.shop_reservation where status = 'SUCCESSFUL' and state = 'shipped'")
 
-// installPython runs the install commands and the examples of docs/clients/python.md, without psycopg2.
-func installPython(t *testing.T, source string) {
-	libraries := []string{"psycopg", "psycopg_c", "typing_extensions", "asyncpg"}
-	installEachWay(t, pythonWithLibraries(t), source, "clients/python", "[psycopg]", libraries, func(t *testing.T, way, python string) {
-		wantRequirements(t, python, "psycopg>=3.1;extra==psycopg psycopg2>=2.9;extra==psycopg2")
-		page := readText(t, "../docs/clients/python.md")
-		switch way {
-		case "git", "path":
-			runOrderExample(t, page, python, "python", t.TempDir(), ".py")
-		case "wheel":
-			runPythonPage(t, page, python)
-			eachReleasedPage(t, "docs/clients/python.md", func(t *testing.T, page string) { runPythonPage(t, page, python) })
-		}
-	})
+	Exec(t, s.pool, `select pgqueue.enqueue('fulfill_order', '{"order_id": 2}', queue => 'orders', active_key => '2')`)
+	s.await(t, worker, "wait for the payment", "pgqueue.task t, pgqueue.list_steps(t.id) s where t.status = 'READY' and s.state = 'WAITING'")
+	Exec(t, s.pool, "select pgqueue.send_signal('paid', 'true', task_name => 'fulfill_order', active_key => '2')")
+	s.await(t, worker, "ship the second order", "public.shop_reservation where order_id = 2 and state = 'shipped'")
+	worker.Signal(t, syscall.SIGTERM)
+	s.stopped(t, worker, languages[0], syscall.SIGTERM)
+	if n := strings.Count(worker.Stdout.String(), "charging"); n != 2 {
+		t.Errorf("%d charges for two orders", n)
+	}
 }
 
 // runPythonPage runs every example of the page. Each begins with a comment that names its file.

@@ -62,14 +62,10 @@ func checkVersionRules(t *testing.T) {
 	}
 }
 
-// installOverRelease runs each install command of the manual twice: while the repository has the newest release, and then with the working
-// tree's files. The second run must replace the package.
+// installOverRelease runs each install command of the manual twice: while the repository has the previous release, and then with the
+// working tree's files. The second run must replace the package.
 func installOverRelease(t *testing.T) {
-	releases, released := releasesWith(t, "clients/python"), t.TempDir()
-	archive := filepath.Join(t.TempDir(), "release.tar")
-	outputIn(t, "..", "git", "archive", "-o", archive, releases[len(releases)-1])
-	outputIn(t, released, "tar", "-xf", archive)
-
+	released := releasedCheckout(t)
 	for page, count := range map[string]int{"django.md": 1, "python.md": 3, "node.md": 2} {
 		commands := regexp.MustCompile("`((?:pip|npm) (?:install|wheel) .*?)`").FindAllStringSubmatch(readText(t, "../docs/clients", page), -1)
 		if len(commands) != count {
