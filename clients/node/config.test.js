@@ -37,11 +37,9 @@ test('environment', () => {
   }
 });
 
-test('an unknown setting is reported, without its value', () => {
-  const logged = [];
-  const logger = { warn: (message) => logged.push(message), error: assert.fail };
-  new Worker({ ...valid, logger, pool: undefined, concurency: 'secret' }, {});
-  assert.equal(logged.length, 1);
-  assert.match(logged[0], /^ignoring the unknown worker option "concurency".* concurrency,/);
-  assert.doesNotMatch(logged[0], /secret/);
+test('an unknown setting is rejected, without its value', () => {
+  assert.throws(
+    () => new Worker({ ...valid, concurency: 'secret' }, {}),
+    { name: 'RangeError', message: /^(?!.*secret)unknown worker option "concurency".* concurrency,/ },
+  );
 });

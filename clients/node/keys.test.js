@@ -34,15 +34,13 @@ async function check(send, { strictKeys, logger }) {
   assert.equal(logger.lines.filter(({ taskName }) => taskName === 'mail').length, strictKeys ? 0 : mistakes.length);
 }
 
-test('a window below 1 ms is only a warning', async () => {
+test('a window below 1 ms is rejected', async () => {
   const declare = ({ taskName, windowLength }, options) =>
     declareTask(pool, taskName, { windowKeyRequired: true, windowLength }, options);
   for (const path of [...Object.values(paths), declare]) {
-    const options = { strictKeys: true, logger: recorder() };
-    for (const [windowLength, warnings] of [[0.001, 0], [0.0005, 1], [0.0006, 1]]) {
-      await path({ taskName: 'tiny', windowKey: 'k', windowLength }, options);
-      assert.equal(options.logger.lines.filter(({ taskName }) => taskName === 'tiny').length, warnings);
-    }
+    const send = (windowLength) => path({ taskName: 'tiny', windowKey: 'k', windowLength }, {});
+    await send(0.001);
+    await assert.rejects(send(0.0009), { name: 'InvalidWindowError', message: /windowLength is 0.0009, it must be at least 1 ms/ });
   }
 });
 

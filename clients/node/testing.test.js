@@ -111,6 +111,9 @@ test('the delays of Snooze and RetryAfter', async () => {
   // Each has the seconds that the handler gives, and those that the task waits. If they are invalid, it waits for its backoff.
   const delays = [[-0.2, 0], [-Infinity, 0], [1e30, 3650 * 86400], [NaN], [undefined], [Infinity]];
   const all = [Snooze, RetryAfter].flatMap((Kind) => delays.map(([given, delay]) => ({ Kind, given, delay })));
+  for (const { Kind, given } of all.filter(({ delay }) => delay === undefined)) {
+    assert.throws(() => new Kind(given), { name: 'InvalidArgumentError' });
+  }
   const run = ({ payload, leaseNumber }) => (leaseNumber === 1 ? Promise.reject(new all[payload].Kind(all[payload].given)) : 'again');
   await withWorker({}, { run }, () => Promise.all(all.map(async ({ Kind, given, delay }, i) => {
     let message = Kind === Snooze ? undefined : 'no reason given';

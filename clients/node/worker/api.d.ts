@@ -414,7 +414,7 @@ export function sendSignal(db: Queryable, name: string, value: unknown, target: 
 
 /** Throw it to end the task without retries. */
 export class Discard extends Error {}
-/** Throw it to run the task later without using an attempt. A negative delay counts as zero. NaN or Infinity fails the attempt. */
+/** Throw it to run the task later without using an attempt. A negative delay counts as zero. For NaN or Infinity, the constructor throws. */
 export class Snooze extends Error {
   constructor(seconds: number);
 }

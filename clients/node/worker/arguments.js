@@ -1,6 +1,6 @@
 // Checks and encodes arguments. A value that the server cannot parse would abort the caller's transaction.
 import { inspect } from 'node:util';
-import { InvalidArgumentError, InvalidKeyError } from './errors.js';
+import { InvalidArgumentError, InvalidKeyError, InvalidWindowError } from './errors.js';
 import { stringifyJson } from './json.js';
 import { interval } from './time.js';
 
@@ -81,6 +81,8 @@ export function asBoolean(name, value) {
 /** @param {string} name @param {unknown} value */
 export function asInterval(name, value) {
   if (typeof value !== 'number' || !(Math.abs(value) < 2e9)) throw invalid(name, value, 'a number of seconds below 2e9');
+  // Rounding it up would hide a wrong unit.
+  if (name === 'windowLength' && value > 0 && value < 0.001) throw new InvalidWindowError(`${name} is ${value}, it must be at least 1 ms`);
   return interval(value);
 }
 
@@ -144,7 +146,7 @@ export function asJsonArray(name, items, encodeItem) {
     try {
       return encodeItem(item);
     } catch (error) {
-      const Kind = error instanceof InvalidKeyError ? InvalidKeyError : InvalidArgumentError;
+      const Kind = [InvalidKeyError, InvalidWindowError].find((kind) => error instanceof kind) ?? InvalidArgumentError;
       if (!(error instanceof Kind)) throw error;
       throw new Kind(`${name}[${i}]: ${error.message}`, { detail: { ordinal: i + 1 }, cause: error });
     }

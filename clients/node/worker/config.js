@@ -1,6 +1,6 @@
 // Worker settings, which api.d.ts describes.
 import { inspect } from 'node:util';
-import { consoleLogger, guarded } from './log.js';
+import { consoleLogger } from './log.js';
 
 const defaults = {
   namespace: 'default',
@@ -34,6 +34,8 @@ function envNumber(name, fallback) {
 export function configure(options) {
   const given = Object.entries({ ...options }).filter(([, value]) => value !== undefined);
   const config = /** @type {Config} */ ({ ...defaults, queues: options?.queues, ...Object.fromEntries(given) });
+  const unknown = Object.keys(config).find((name) => !OPTIONS.includes(name));
+  if (unknown !== undefined) throw new RangeError(`unknown worker option "${unknown}"; the options are ${OPTIONS.join(', ')}`);
   if (typeof config.queues === 'string') throw invalid('queues', config.queues, 'an array of names');
   if (!Number.isInteger(config.concurrency) || config.concurrency < 1 || config.concurrency > 10000) {
     throw invalid('concurrency', config.concurrency, 'an integer from 1 to 10000');
@@ -50,10 +52,6 @@ export function configure(options) {
   if (pool && !(pool.options && typeof pool.connect === 'function')) throw new RangeError('pool is not a Pool of pg');
   if (typeof logger?.warn !== 'function' || typeof logger.error !== 'function') throw new RangeError('logger is missing the method warn or error');
   if (!Array.isArray(middleware) || middleware.some((item) => typeof item !== 'function')) throw invalid('middleware', middleware, 'an array of functions');
-  // Not an error, because applications pass objects that also hold their own settings.
-  for (const name of Object.keys(config).filter((key) => !OPTIONS.includes(key))) {
-    guarded(logger).warn(`ignoring the unknown worker option "${name}"; the options are ${OPTIONS.join(', ')}`, {});
-  }
   return config;
 }
 

@@ -25,7 +25,6 @@ const OMISSION = "to_jsonb(coalesce(current_setting('pgqueue.omission_warning', 
 
 /** @param {Queryable} db @param {string} taskName @param {TaskSettings} [settings] @param {DeclareOptions} [options] */
 export async function declareTask(db, taskName, settings, options) {
-  new KeyChecks(options).window(taskName, settings?.windowLength);
   return declare(db, 'declare_task', ['type', taskName], [
     ['taskName', 'text', asText('taskName', taskName)], ['knownSettings', 'text[]', KNOWN_SETTINGS], ...withTypes({ ...settings }, SETTINGS),
   ], options);

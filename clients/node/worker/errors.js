@@ -12,21 +12,12 @@ const LONGEST_DELAY = 3650 * 86400; // seconds; the database shortens a longer d
 
 /**
  * A negative delay counts as zero, because the time that a handler waits for may just have passed.
- * @param {number} seconds checkDelay reports NaN and Infinity
+ * @param {number} seconds
  */
 function asDelay(seconds) {
   const delay = Math.max(seconds, 0);
-  return Number.isFinite(delay) ? interval(Math.min(delay, LONGEST_DELAY)) : String(delay);
-}
-
-/**
- * Returns what a handler has thrown, or an error in its place if it has no valid delay. The constructors do not throw that error, because
- * an application may catch its own Snooze or RetryAfter and never use the delay.
- * @param {unknown} thrown
- */
-export function checkDelay(thrown) {
-  if (!(thrown instanceof Snooze || thrown instanceof RetryAfter) || !['NaN', 'Infinity'].includes(thrown.delay)) return thrown;
-  return new InvalidArgumentError(`the delay is ${thrown.delay}, it must be a finite number of seconds`, { cause: thrown });
+  if (!Number.isFinite(delay)) throw new InvalidArgumentError(`the delay is ${delay}, it must be a finite number of seconds`);
+  return interval(Math.min(delay, LONGEST_DELAY));
 }
 
 export class Discard extends NamedError {}

@@ -28,7 +28,6 @@ export class KeyChecks {
       if (absent && KEYS.includes(name)) {
         this.#report(InvalidKeyError, taskName, `${name} is ${value}, which is no key; pass a string, or omit the option`);
       }
-      if (name === 'windowLength') this.window(taskName, value);
       if (absent || type !== 'jsonb') return [name, type, value];
       /** @type {string | undefined} */
       let loss;
@@ -36,14 +35,6 @@ export class KeyChecks {
       if (loss) this.#report(InvalidArgumentError, taskName, `${loss}, so different requests look equal; convert it to plain data`);
       return [name, type, new Encoded(text)];
     });
-  }
-
-  /** Warns of a window that is rounded up to its minimum. strictKeys accepts it too. @param {string} taskName @param {unknown} seconds */
-  window(taskName, seconds) {
-    if (typeof seconds === 'number' && seconds > 0 && seconds < 0.001) {
-      const message = `task type ${taskName}: a windowLength below 1 ms counts as 1 ms, so it deduplicates almost nothing`;
-      warnOnce(this.log, message, message, { taskName });
-    }
   }
 
   /** Logs a warning that the database has returned in a receipt. @param {string | null | undefined} warning */

@@ -2,15 +2,12 @@
 import { asValue } from './arguments.js';
 import { runAsHandler } from './context.js';
 import { leaveIfEncrypted } from './envelope.js';
-import { checkDelay, InvalidArgumentError, isBadValue, LeaseLost, Shutdown, Snooze } from './errors.js';
+import { InvalidArgumentError, isBadValue, LeaseLost, Shutdown, Snooze } from './errors.js';
 import { KeyChecks } from './key-checks.js';
 import { about, warnOnce } from './log.js';
 import { describeFailure, failure, unstorable } from './outcomes.js';
 import { Steps } from './steps.js';
 import { fromEpoch, now } from './time.js';
-
-// Applications import the errors from this module too.
-export { Cancelled, Discard, LeaseLost, Shutdown, Snooze, Timeout } from './errors.js';
 
 /** @import pg from 'pg' */
 /** @import { Middleware } from './api.js' */
@@ -174,7 +171,7 @@ export class Task {
     // Inspecting the handler's error can run its getters, which may throw.
     if (!this.#completed) ending = await this.steps.finish(ending).catch((error) => ({ error }));
     this.running = false;
-    const outcome = ending ? this.#afterError(checkDelay(ending.error)) : this.#success(this.#completed ? undefined : result);
+    const outcome = ending ? this.#afterError(ending.error) : this.#success(this.#completed ? undefined : result);
     if (outcome?.name === 'fail') this.#log.warn(...describeFailure(this, 'failed', outcome));
     return this.#completed ? undefined : outcome;
   }

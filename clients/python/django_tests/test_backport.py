@@ -23,7 +23,7 @@ def manage(test: TestCase, changes: str, *args: str) -> tuple[int, str]:
 
 @tag("once")
 class WithoutTheBackportsApp(SimpleTestCase):
-    def test_mistakes_are_warnings(self) -> None:
+    def test_mistakes_are_errors(self) -> None:
         for changes, text in [
             ("TASKS['default']['OPTIONS']['UNIQUE_TASKS'] = ['shop.tasks.typo']", "pgqueue.E004"),
             ("TASKS['default']['OPTIONS']['UNIQUE_TASKS'] = ['failing.run']", "ZeroDivisionError"),
@@ -31,8 +31,8 @@ class WithoutTheBackportsApp(SimpleTestCase):
         ]:
             with self.subTest(changes):
                 status, output = manage(self, "INSTALLED_APPS.remove('django_tasks')\n" + changes, "check")
-                self.assertEqual(status, 0, output)
-                self.assertRegex(output, "WARNINGS:\n.*" + text)
+                self.assertEqual(status, 1, output)
+                self.assertIn(text, output)
 
 
 @tag("once")

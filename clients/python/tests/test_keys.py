@@ -1,7 +1,9 @@
 """Tests that no key is skipped or blurred silently, on any way to enqueue."""
 
 import asyncio
+import pickle
 from collections import OrderedDict, defaultdict
+from copy import deepcopy
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from uuid import uuid4
@@ -77,7 +79,7 @@ class Mistakes(Queue):
             [line] = logs.output
             self.assertRegex(line, f"WARNING.*{name}.*from the former order:")
 
-    def test_a_tiny_window_is_only_a_warning(self):
+    def test_a_tiny_window_is_rejected(self):
         def declare(name, options):
             length = options["window_length"]
             pgqueue.declare_task(
@@ -86,14 +88,11 @@ class Mistakes(Queue):
 
         for way in *self.ways(False), *self.ways(True), declare:
             with self.subTest(way=way.__name__):
-                with self.assertNoLogs("pgqueue"):
-                    way(uuid4().hex, {"window_key": "k", "window_length": 0.001})
-                name = uuid4().hex
-                with self.assertLogs("pgqueue") as logs:
-                    for length in timedelta(microseconds=600), 0.0005:
-                        way(name, {"window_key": "k", "window_length": length})
-                [line] = logs.output
-                self.assertRegex(line, f"WARNING.*{name}.*below 1 ms")
+                way(uuid4().hex, {"window_key": "k", "window_length": 0.001})
+                for length in timedelta(microseconds=999), 0.0005:
+                    with self.assertRaisesRegex(pgqueue.InvalidWindowError, "at least 1 ms"):
+                        way("t", {"window_key": "k", "window_length": length})
+        self.assertEqual(self.count("t"), 0)
 
     def test_strict_keys_store_nothing(self):
         for way in self.ways(True):
@@ -114,8 +113,17 @@ class Mistakes(Queue):
         with self.assertNoLogs("pgqueue"):
             for way in self.ways(True):
                 way("t", {"payload": payload, "queue": None})
-            copy = replace(Request("t"), priority=1)
-            pgqueue.enqueue_many(self.db, [copy], namespace=self.namespace, strict_keys=True)
+            copies = [
+                replace(Request("t"), priority=1),
+                deepcopy(Request("t")),
+                pickle.loads(pickle.dumps(Request("t"))),
+            ]
+            pgqueue.enqueue_many(self.db, copies, namespace=self.namespace, strict_keys=True)
+
+    def test_a_copy_has_the_same_mistakes(self):
+        for copy in replace(Request("t", active_key=None), priority=1), replace(Request("t"), active_key=None):
+            with self.assertRaisesRegex(InvalidKeyError, "active_key is None"):
+                pgqueue.enqueue_many(self.db, [copy], namespace=self.namespace, strict_keys=True)
 
 
 class InHandlers(Queue):

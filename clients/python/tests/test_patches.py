@@ -1,7 +1,6 @@
 """The names that the worker patches in other libraries."""
 
 import re
-import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -55,9 +54,3 @@ class Map(unittest.TestCase):
         tests = "".join(path.read_text() for path in CLIENTS.glob("python/*tests/test_*.py"))
         for name in re.findall(r"`(test_\w+)`", readme):
             self.assertTrue(f"def {name}(" in tests, name)
-
-    def test_moved_modules_keep_their_paths(self):
-        program = """import worker.loans.twin, worker.loans.counted, worker.django_guards, worker.django_reuse
-from worker.expiring import connection_factory
-assert worker.loans.twin.TwinLoan is worker.patches.loans.twin.TwinLoan"""
-        subprocess.run([sys.executable, "-c", program], cwd=CLIENTS / "python", check=True)

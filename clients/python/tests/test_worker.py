@@ -2,15 +2,18 @@
 
 import asyncio
 import contextvars
+import os
 import sys
 import threading
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import asynccontextmanager, closing, contextmanager, suppress
+from unittest.mock import patch
 
 import django.db
+import psycopg
 from asgiref.sync import sync_to_async
 
 import worker as pgqueue
-from fixtures import PATIENCE, Queue, configure_django
+from fixtures import PATIENCE, URL, Queue, configure_django
 
 
 class Drivers(Queue):
@@ -22,6 +25,11 @@ class Drivers(Queue):
         for self.driver, module in (None, "psycopg2.extensions"), ("psycopg", "psycopg"):
             with self.working(cursor):
                 self.assertEqual(self.result(self.enqueue("cursor")), module)
+
+    def test_connect_reads_the_variable(self):
+        for variable, driver, is_psycopg3 in ("", None, False), ("psycopg", None, True), ("psycopg", "psycopg2", False):
+            with patch.dict(os.environ, PGQUEUE_DRIVER=variable), closing(pgqueue.connect(URL, driver)) as db:
+                self.assertEqual(isinstance(db, psycopg.Connection), is_psycopg3)
 
     def test_transactions(self):
         def write(task):

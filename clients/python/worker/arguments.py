@@ -3,16 +3,30 @@
 import re
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
+from enum import Enum
 from functools import partial
+from typing import Any
 from uuid import UUID
 
-from .errors import InvalidArgumentError
+from .errors import InvalidArgumentError, InvalidWindowError
 from .times import interval, to_seconds
 from .values import Encoded, dumps
 
 NOT_TEXT = re.compile(r"[\x00\ud800-\udfff]")
 NOT_JSON = re.compile(r"(?<!\\)(?:\\\\)*\\u0000|[\ud800-\udfff]")
 CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+
+
+class Omitted(Enum):
+    """A member of an enum keeps its identity when a request is copied or pickled."""
+
+    OMITTED = "OMITTED"
+
+    def __bool__(self) -> bool:
+        return False
+
+
+OMITTED: Any = Omitted.OMITTED  # the default of a key, for which None is reported
 
 
 def invalid(name: str, value: object, expected: str) -> InvalidArgumentError:
@@ -68,6 +82,8 @@ def as_boolean(name: str, value: object) -> bool:
 def as_interval(name: str, value: object) -> str:
     if not isinstance(value, int | float | timedelta) or isinstance(value, bool) or not abs(to_seconds(value)) < 2e9:
         raise invalid(name, value, "a timedelta or a number of seconds, below 2e9 seconds")
+    if name == "window_length" and 0 < to_seconds(value) < 0.001:  # rounding it up would hide a wrong unit
+        raise InvalidWindowError(f"{name} is {value!r}, it must be at least 1 ms")
     return interval(value)
 
 
@@ -115,8 +131,9 @@ TYPES = {
 
 
 def encode(args: Mapping[str, object]) -> dict[str, object]:
-    """Omits the arguments that are None."""
-    return {name: ENCODERS[TYPES.get(name, "text")](name, value) for name, value in args.items() if value is not None}
+    """Leaves out the arguments that are None or OMITTED."""
+    given = {name: value for name, value in args.items() if value is not None and value is not OMITTED}
+    return {name: ENCODERS[TYPES.get(name, "text")](name, value) for name, value in given.items()}
 
 
 def as_object(args: Mapping[str, object]) -> dict[str, object]:

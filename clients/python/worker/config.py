@@ -7,21 +7,15 @@ from typing import Any, TypeVar
 
 from .arguments import as_boolean, invalid
 from .connector import ConnectParams
-from .drivers import DriverName, check_name
+from .drivers import DriverName, check_name, env_driver
+from .errors import InvalidArgumentError
 
 Number = TypeVar("Number", int, float)
 
 
-class MissingVariable(KeyError):
-    """Is a KeyError with the variable's name as its argument, as os.environ raises, because programs catch that."""
-
-    def __str__(self) -> str:
-        return f"the environment variable {self.args[0]} is not set"
-
-
 def env_required(name: str) -> str:
     if name not in os.environ:
-        raise MissingVariable(name)
+        raise InvalidArgumentError(f"the environment variable {name} is not set")
     return os.environ[name]
 
 
@@ -54,8 +48,8 @@ class Config:
         as_boolean("strict_keys", self.strict_keys)
         if isinstance(self.queues, str):
             raise invalid("queues", self.queues, "a list of names")
-        if not isinstance(self.concurrency, int | float) or not 1 <= self.concurrency <= 10000:
-            raise invalid("concurrency", self.concurrency, "a number from 1 to 10000")
+        if not isinstance(self.concurrency, int) or not 1 <= self.concurrency <= 10000:
+            raise invalid("concurrency", self.concurrency, "an integer from 1 to 10000")
         for name in "lease", "poll", "shutdown", "grace":
             seconds = getattr(self, name)
             if not isinstance(seconds, int | float) or not 0 < seconds < math.inf:
@@ -67,7 +61,7 @@ class Config:
         env = os.environ
         settings: dict[str, Any] = dict(
             url=fields["url"] if "url" in fields else env_required("DATABASE_URL"),
-            driver=env.get("PGQUEUE_DRIVER") or None,
+            driver=env_driver(),
             queues=queues,
             namespace=env.get("PGQUEUE_NAMESPACE", cls.namespace),
             concurrency=env_number("CONCURRENCY", int, cls.concurrency),

@@ -8,7 +8,7 @@ from typing import Any
 
 from .arguments import invalid
 from .backoff import Backoff
-from .drivers import DriverName, load
+from .drivers import DriverName, env_driver, load
 
 # libpq's parameters, which override the URL's. A function is called for each connection, and can return a new password.
 ConnectParams = Mapping[str, object] | Callable[[], Mapping[str, object]]
@@ -86,5 +86,5 @@ class Connector:
 
 
 def connect(url: str, driver: DriverName | None = None) -> Any:
-    """Opens a connection to the primary, as a worker does."""
-    return Connector(url, driver=driver).connect()
+    """Opens a connection to the primary, as a worker does. driver defaults to PGQUEUE_DRIVER."""
+    return Connector(url, driver=driver or env_driver()).connect()

@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
 from .arguments import as_object, as_text, invalid
-from .key_checks import KeyChecks, check_window
+from .key_checks import KeyChecks
 from .request import Request, as_item
 from .session import Operation, awaitable, blocking, call
 from .times import Duration
@@ -80,7 +80,6 @@ def _declare_task(
     as_text("task_name", task_name)
     known = {SETTING_OF.get(name, name) for name in args.keys() - {"task_name", "release", "namespace"}}
     log_omission((yield call(db, "declare_task", {**args, "known_settings": sorted(known)}, OMISSION)))
-    check_window(task_name, window_length)
     return logged((yield from ignored(db, "type", [task_name], release, namespace)))
 
 

@@ -1,11 +1,12 @@
 """The differences between psycopg2 and psycopg 3. Neither is imported before it is needed."""
 
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal, TypeAlias, cast
 
 from .arguments import invalid
 from .patches.expiring import connection_factory
@@ -99,6 +100,10 @@ class Psycopg3(Driver):
 
 # In order of preference: installing psycopg 3 must not change the cursors of handlers that were written for psycopg2.
 DRIVERS: dict[str, Callable[[str], Driver]] = {"psycopg2": Psycopg2, "psycopg": Psycopg3}
+
+
+def env_driver() -> DriverName | None:
+    return cast(DriverName | None, os.environ.get("PGQUEUE_DRIVER") or None)  # load() checks it
 
 
 def check_name(name: str | None) -> None:

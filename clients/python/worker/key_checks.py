@@ -9,7 +9,6 @@ from typing import Any
 from .arguments import as_boolean
 from .errors import InvalidArgumentError, InvalidKeyError, QueueError
 from .notices import warn_once
-from .times import Duration, to_seconds
 from .values import find_loss
 
 KEYS = "active_key", "window_key", "sequence_key", "fairness_key"
@@ -42,17 +41,6 @@ def note_enqueue() -> None:
         caller.has_enqueued = True
 
 
-def none_keys(options: Mapping[str, object]) -> list[str]:
-    """Returns the keys that were passed as None, as from a missing header. The database rejects empty strings."""
-    return [name for name in KEYS if name in options and options[name] is None]
-
-
-def check_window(task_name: str, length: Duration | None) -> None:
-    """Warns of a window that interval() rounds up to its minimum. strict_keys accepts it too."""
-    if length is not None and 0 < to_seconds(length) < 0.001:
-        warn_once(task_name, "a window_length below 1 ms counts as 1 ms, so it deduplicates almost nothing")
-
-
 class KeyChecks:
     """The checks of one call. In a handler, strict defaults to the worker's setting."""
 
@@ -60,16 +48,16 @@ class KeyChecks:
         self._caller = caller = _caller.get()
         self._strict = bool(caller and caller.strict_keys) if strict is None else as_boolean("strict_keys", strict)
 
-    def request(self, args: Mapping[str, Any], missing: Iterable[str]) -> None:
+    def request(self, args: Mapping[str, Any]) -> None:
         """Call it once args have been encoded, which rejects circular values."""
-        for name in missing:
-            problem = f"{name} is None, which is no key; pass a string, or omit the argument"
-            self._report(InvalidKeyError, args["task_name"], problem)
+        for name in KEYS:
+            if args[name] is None:  # as from a missing header. The database rejects empty strings.
+                problem = f"{name} is None, which is no key; pass a string, or omit the argument"
+                self._report(InvalidKeyError, args["task_name"], problem)
         for name in "payload", "metadata":
             if loss := find_loss(args[name]):
                 problem = f"JSON drops {loss} in the {name}, so different requests look equal; pass plain data"
                 self._report(InvalidArgumentError, args["task_name"], problem)
-        check_window(args["task_name"], args.get("window_length"))
 
     def receipts(self, rows: Iterable[Mapping[str, Any]]) -> None:
         note_enqueue()

@@ -6,16 +6,15 @@ from datetime import datetime
 from typing import Any, Literal
 from uuid import UUID
 
-from .arguments import as_step_name, as_text
+from .arguments import OMITTED, as_step_name, as_text
 from .child import Status
 from .errors import BY_CODE, QueueError, UnknownTaskError
-from .key_checks import KeyChecks, none_keys
+from .key_checks import KeyChecks
 from .notices import relay_once
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
 from .times import Duration, from_json
 
-OMITTED: Any = object()  # the default of a key, for which None is reported
 RECEIPTS = "coalesce(json_agg(r order by r.ordinal), '[]')"
 
 
@@ -86,11 +85,11 @@ def _enqueue(
     and leaves the transaction usable. A key that is None, or a payload of which JSON drops data, gets a warning, and
     with strict_keys is rejected.
     """
-    args = {name: value for name, value in dict(locals()).items() if value is not OMITTED}
+    args = dict(locals())
     del args["db"], args["unique"], args["strict_keys"]
     as_text("task_name", task_name)
     query, checks = call(db, "try_enqueue_unique" if unique else "try_enqueue", args), KeyChecks(strict_keys)
-    checks.request(args, none_keys(args))
+    checks.request(args)
     row = yield query
     checks.receipts([row])
     if row["error_code"]:

@@ -16,6 +16,7 @@ class ConfigTest(unittest.TestCase):
             ("queues", "orders"),
             ("concurrency", "4"),
             ("concurrency", 0),
+            ("concurrency", 2.5),
             ("lease", "30"),
             ("lease", timedelta(seconds=30)),
             ("poll", float("nan")),
@@ -44,7 +45,6 @@ class ConfigTest(unittest.TestCase):
 
     def test_missing_url(self):
         with mock.patch.dict(os.environ, clear=True):
-            with self.assertRaisesRegex(KeyError, "^the environment variable DATABASE_URL is not set$") as raised:
+            with self.assertRaisesRegex(InvalidArgumentError, "^the environment variable DATABASE_URL is not set$"):
                 Config.from_env(["orders"])
-            self.assertEqual(raised.exception.args, ("DATABASE_URL",))
             self.assertEqual(Config.from_env(**VALID), Config(**VALID))

@@ -11,7 +11,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
 
 from .advice import advising
-from .checks import check_backend, check_leniently
+from .checks import check_backend
 from .compat import (
     API_MODULE,
     BaseBackend,
@@ -130,7 +130,9 @@ def backends() -> list[PgqueueBackend]:
 
 def check_backends(**kwargs: object) -> list[CheckMessage]:
     """django-tasks checks the backends only if it is in INSTALLED_APPS, which a project does not need to run tasks."""
-    return [] if f"{API_MODULE}.checks" in sys.modules else list(check_leniently(backends))
+    if f"{API_MODULE}.checks" in sys.modules:
+        return []
+    return [message for backend in backends() for message in backend.check()]
 
 
 register(check_backends)  # not in ready(), because it also reports that this app is not installed

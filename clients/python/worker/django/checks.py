@@ -1,10 +1,10 @@
 """System checks of a backend's settings. They do not connect to the database."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from django.apps import apps
-from django.core.checks import ERROR, INFO, WARNING, CheckMessage, Error, Warning
+from django.core.checks import CheckMessage, Error, Warning
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
@@ -38,17 +38,6 @@ def check_backend(backend: "PgqueueBackend") -> Iterator[CheckMessage]:
             yield Error(f"HOOKS of TASKS[{backend.alias!r}]: {error}", id="pgqueue.E002")
     yield from check_tasks(options)
     yield from check_schedules(options)
-
-
-def check_leniently(backends: Callable[[], list["PgqueueBackend"]]) -> Iterator[CheckMessage]:
-    """Lowers each message by one level, so that a mistake in one setting does not stop a project that runs with it."""
-    try:
-        for backend in backends():
-            for message in backend.check():
-                message.level = WARNING if message.is_serious(ERROR) else INFO
-                yield message
-    except Exception as error:  # the checks import the project's modules
-        yield Warning(f"TASKS could not be checked: {error!r}", id="pgqueue.E002")
 
 
 def check_tasks(options: Options) -> Iterator[CheckMessage]:

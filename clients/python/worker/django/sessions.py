@@ -13,10 +13,8 @@ from django.db import connections
 
 from ..cleanup import own_connections
 from ..database import Database
-from ..kept_sessions import Kept, KeptSessions, log
-from ..patches.django_reuse import always_check_pools, check_without_backoff, connect_through, connects_as_django
-
-__all__ = ["Kept", "Sessions", "check_without_backoff", "is_reusable", "log"]
+from ..kept_sessions import KeptSessions
+from ..patches.django_reuse import always_check_pools, connect_through, connects_as_django
 
 
 class Sessions:
