@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
-import { FULL_POLL, newPool, perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
+import { FULL_POLL, intercept, newPool, perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { awaitResult, enqueue, enqueueMany, ResultTimeout, UnknownTaskError, Worker } from './worker/index.js';
 
 const bad = () => assert.fail();
@@ -214,6 +214,41 @@ test('a missing or old schema names the command to run', async () => {
   } finally {
     await pool.query('drop schema if exists pgqueue; alter schema hidden rename to pgqueue');
   }
+});
+
+test('a worker starts only on a schema that it can use', async (t) => {
+  const [[own, oldest]] = await rows('select pgqueue.schema_version(), pgqueue.oldest_client_version()');
+  const pretend = (version, breaking) => pool.query(`alter table pgqueue.schema_migration alter version set default ${version};
+    alter table pgqueue.schema_compatibility alter breaking_version set default ${breaking}`);
+  t.after(() => pretend(own, oldest));
+  const drain = (options) => new Worker({ ...options, queues: ['default'], exitWhenEmpty: true }, { job() {} }).run();
+  const state = async ({ taskId }) => (await rows('select status, attempt from pgqueue.task where id = $1', taskId)).join();
+  for (const options of [{ url }, { pool }]) {
+    const receipt = await enqueue(pool, 'job');
+    for (const [version, breaking, remedy] of [[own - 1, 1, 'run pgqueue migrate'], [own + 1, own + 1, 'update the package']]) {
+      await pretend(version, breaking);
+      await assert.rejects(drain(options), new RegExp(`version ${version}.*${remedy}`));
+      assert.equal(await state(receipt), 'READY,0');
+    }
+    await pretend(own + 1, own);
+    await drain(options);
+    assert.equal(await state(receipt), 'SUCCESSFUL,1');
+  }
+
+  await pretend(own, own);
+  intercept(t, 'oldest_client_version', 1, bad); // only a newer schema is asked for it
+  await drain({ url });
+});
+
+test('a program ends by itself after its worker has refused the schema', async (t) => {
+  const [[own]] = await rows('select pgqueue.schema_version()');
+  const pretend = (version) => pool.query(`alter table pgqueue.schema_migration alter version set default ${version}`);
+  t.after(() => pretend(own));
+  await pretend(own - 1);
+  const program = `import { configFromEnv, Worker } from './worker/index.js';
+    await new Worker(configFromEnv(['default']), { job() {} }).run().catch(() => { process.exitCode = 3; });`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { timeout: 60000 });
+  assert.deepEqual(await once(child, 'exit'), [3, null]);
 });
 
 test('with one slot, a task takes one poll and one plain completion', async (t) => {

@@ -8,8 +8,9 @@ from uuid import UUID
 from django.db import DatabaseError, transaction
 
 from ..errors import QueueError, sqlstate
+from ..schema import MigrationError, check_schema
 from ..session import fetch
-from .advice import lacks_grant, missing_schema
+from .advice import lacks_grant, migrate_command, missing_schema
 from .backend import PgqueueBackend
 
 Row = dict[str, Any]
@@ -26,7 +27,10 @@ def access(backend: PgqueueBackend, grant: str) -> Iterator[None]:
     database, namespace = backend.config.location
     try:
         with transaction.atomic(backend.connection.alias):
+            check_schema_of(backend)
             yield
+    except MigrationError as error:
+        raise Refused(str(error)) from error
     except (DatabaseError, QueueError) as error:
         if lacks_grant(error):
             raise Refused(
@@ -38,6 +42,14 @@ def access(backend: PgqueueBackend, grant: str) -> Iterator[None]:
         if problem := str(error) if isinstance(error, QueueError) else missing_schema(error, database):
             raise Refused(problem) from error
         raise
+
+
+def check_schema_of(backend: PgqueueBackend) -> None:
+    """Raises MigrationError for a schema that is too old or too new: the rules of a repair depend on its version."""
+    check_schema(
+        lambda expression: fetch(backend.connection, f"select {expression}::text as result", ()),
+        migrate_command(backend.config.database),
+    )
 
 
 def select(backend: PgqueueBackend, query: str, *params: object) -> list[Row]:

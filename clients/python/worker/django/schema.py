@@ -112,7 +112,7 @@ def missing_migration(database: str) -> str | None:
     if version >= newest_version():
         return None
     found = f"version {version} of the schema" if version else "no schema"
-    remedy = f"Run '{migrate_command(database)}'."
+    remedy = f"Run '{migrate_command(database)}' or 'pgqueue migrate'."
     if not router.allow_migrate(database, LABEL):
         remedy = f"A router forbids migrating the app {LABEL!r} there: allow it, or run 'pgqueue migrate'."
     return (

@@ -1,0 +1,56 @@
+"""Tests that a worker starts only on a schema that it can use."""
+
+from contextlib import closing
+from uuid import uuid4
+
+from psycopg.conninfo import make_conninfo
+
+import worker as pgqueue
+from fixtures import URL, Queue
+from worker.schema import MigrationError, migrate, newest_version
+
+OWN = newest_version()
+
+
+class SchemaVersion(Queue):
+    def setUp(self):
+        super().setUp()
+        name = "schema_" + uuid4().hex
+        self.db.execute(f"create database {name} template template0")
+        self.addCleanup(self.db.execute, f"drop database {name} with (force)")
+        self.url = make_conninfo(URL, dbname=name)
+        self.db = self.enterContext(self.connect())
+
+    def connect(self):
+        db = pgqueue.connect(self.url, "psycopg")
+        db.autocommit = True
+        return closing(db)
+
+    def pretend(self, version, breaking):
+        self.db.execute(f"alter table pgqueue.schema_migration alter version set default {version}")
+        self.db.execute(f"alter table pgqueue.schema_compatibility alter breaking_version set default {breaking}")
+
+    def drain(self, driver):
+        config = pgqueue.Config(self.url, ["default"], self.namespace, exit_when_empty=True, driver=driver)
+        pgqueue.Worker(config, {"job": lambda task: None}).run()
+
+    def test_versions(self):
+        with self.assertLogs("pgqueue", "ERROR") as logs, self.assertRaisesRegex(Exception, "does not exist"):
+            self.drain("psycopg")
+        self.assertIn("pgqueue migrate", logs.output[0])
+
+        migrate(self.connect, print)
+        for driver in "psycopg", "psycopg2":
+            task_id = self.enqueue("job")
+            for version, breaking, remedy in (OWN - 1, 1, "pgqueue migrate"), (OWN + 1, OWN + 1, "update the package"):
+                self.pretend(version, breaking)
+                with self.assertRaisesRegex(MigrationError, f"version {version}.*{remedy}"):
+                    self.drain(driver)
+                self.assertEqual(self.state(task_id), "READY 0")
+            self.pretend(OWN + 1, OWN)
+            self.drain(driver)
+            self.assertEqual(self.state(task_id), "SUCCESSFUL 1")
+
+        self.pretend(OWN, OWN)
+        self.db.execute("drop function pgqueue.oldest_client_version")  # only a newer schema is asked for it
+        self.drain("psycopg")
