@@ -28,7 +28,7 @@ func read(t *testing.T, dir tree, file string) string {
 
 func TestVerifyDifferences(t *testing.T) {
 	const page = "docs/page.md"
-	fix := difference{Kind: corrected, Reason: "it counted twice", File: page, Old: "a=2", New: "a=1"}
+	fix := difference{Step: "Count once", File: page, Old: "a=2", New: "a=1"}
 	change := func(edit func(*difference)) []difference {
 		d := fix
 		edit(&d)
@@ -46,7 +46,6 @@ func TestVerifyDifferences(t *testing.T) {
 		{"a second difference in the same check", []difference{fix}, []string{"a=1 b=3"}, "behavior differs"},
 		{"reverted", []difference{fix}, []string{"a=2 b=2"}, "behavior differs"},
 		{"not needed", []difference{fix}, []string{"a=1 b=2", "a=2 b=2"}, "no longer occurs"},
-		{"no reason", change(func(d *difference) { d.Reason = "" }), nil, "needs a kind and a reason"},
 		{"no such text", change(func(d *difference) { d.Old = "c" }), nil, "0 times"},
 		{"in the product", change(func(d *difference) { d.File = "functions/f.sql" }), nil, "not in a check"},
 		{"overlap", []difference{fix, fix}, nil, "overlap"},
@@ -67,8 +66,23 @@ func TestVerifyDifferences(t *testing.T) {
 	}
 }
 
+func TestRequireSteps(t *testing.T) {
+	const changes = "Unreleased\n\n- `f` counts each task once. Do not\n  halve its result.\n"
+	for d, passes := range map[difference]bool{
+		{Step: "Do not halve its result"}:         true,
+		{Unpromised: "It reads a table."}:         true,
+		{Step: "Call `g`"}:                        false,
+		{Step: "Do not", Unpromised: "Internal."}: false,
+		{}: false,
+	} {
+		if err := requireSteps([]difference{d}, changes); (err == nil) != passes {
+			t.Errorf("%+v: %v", d, err)
+		}
+	}
+}
+
 // assemble combines the working tree's code with the release's checks. In this test, the working tree has removed an internal package,
-// dropped a module dependency, added a SQL function and rewritten its checks since the release.
+// dropped a module dependency, added and removed a SQL function, and rewritten its checks since the release.
 func TestAssemble(t *testing.T) {
 	root, combined := tree(t.TempDir()), tree(t.TempDir())
 	git := func(args ...string) {
@@ -79,7 +93,7 @@ func TestAssemble(t *testing.T) {
 	writeFiles(t, root, map[string]string{
 		"go.mod": "module m\n\nrequire (\n\ta.example/kept v1.0.0\n\ta.example/dropped v1.0.0\n)\n", "go.sum": "old\n",
 		"functions/f.sql": "old", "functions/README.md": "old", "README.md": "old", "docs/sql/f.sql": "old", "internal/slow/slow.go": "old",
-		"integration/a_test.go": `import ` + internalImport + `slow"`, "clients/worker/w.py": "old",
+		"integration/a_test.go": `import ` + internalImport + `slow"`, "clients/worker/w.py": "old", "docs/sql/removed.sql": "old",
 	})
 	if err := root.link("examples/worker", "../clients/worker"); err != nil {
 		t.Fatal(err)
@@ -87,7 +101,7 @@ func TestAssemble(t *testing.T) {
 	git("init")
 	git("add", ".")
 	git("commit", "--no-gpg-sign", "-m", "release")
-	if err := os.RemoveAll(root.path("internal")); err != nil {
+	if err := errors.Join(os.RemoveAll(root.path("internal")), os.Remove(root.path("docs/sql/removed.sql"))); err != nil {
 		t.Fatal(err)
 	}
 	writeFiles(t, root, map[string]string{
@@ -103,7 +117,7 @@ func TestAssemble(t *testing.T) {
 		"functions/f.sql": "new", "functions/README.md": "new", "README.md": "old", "docs/sql/f.sql": "old", "docs/sql/g.sql": "select 1;\n",
 		"internal/slow/slow.go": "", "internal/released/slow/slow.go": "old",
 		"integration/a_test.go": `import ` + internalImport + `released/slow"`, "integration/b_test.go": "",
-		"clients/worker/w.py": "old", "examples/worker/w.py": "old",
+		"clients/worker/w.py": "old", "examples/worker/w.py": "old", "docs/sql/removed.sql": "",
 	} {
 		if got := read(t, combined, file); got != want {
 			t.Errorf("%s is %q, want %q", file, got, want)
@@ -123,13 +137,14 @@ func TestCompareExamples(t *testing.T) {
 		{"## Next subject", "### g\n\n```sql\nselect 1;\n```\n\n## Renamed subject", false},
 		{" 13", " 14", false},
 		{" 7", " 8", true},
-		{"### f", "### g", true},
+		{"```sql\nselect f(1);", "", true},
+		{"### f", "### g", false},
 	} {
 		if err := compareExamples(page, strings.Replace(page, c.from, c.to, 1)); (err != nil) != c.differs {
 			t.Errorf("%q to %q: %v", c.from, c.to, err)
 		}
 	}
-	if compareExamples("# SQL\n", page) == nil {
+	if compareExamples("# SQL\n", page) == nil || compareExamples(page, "# SQL\n") == nil {
 		t.Error("a page without examples passes")
 	}
 }

@@ -36,12 +36,6 @@ func checkOf(file string) string {
 func isPage(name string) bool { return strings.HasSuffix(name, ".md") }
 
 func (t tree) check(name string) error {
-	if test, ok := strings.CutPrefix(name, "model/"); ok {
-		return t.test("./integration/model", "-run=^"+test+"$", "-rapid.shrinktime=0s")
-	}
-	if test, ok := strings.CutPrefix(name, "examples/"); ok {
-		return t.test("./integration", "-run=^"+test+"$")
-	}
 	switch name {
 	case "model":
 		return t.test("./integration/model")
@@ -80,8 +74,8 @@ func (t tree) test(args ...string) error {
 }
 
 // checkReference regenerates the SQL reference with the release's generator and the working tree's SQL, and compares the examples' output
-// with that in the released page. It ignores the rest of the page: signatures, which tools/compat checks, and descriptions, which may
-// change.
+// with that in the released page. It ignores the rest of the page: signatures and removed functions, which tools/compat checks, and
+// descriptions, which may change.
 func (t tree) checkReference() (err error) {
 	released, err := os.ReadFile(t.path(referencePage))
 	if err != nil {
@@ -104,11 +98,11 @@ func (t tree) checkReference() (err error) {
 func compareExamples(releasedPage, currentPage string) (err error) {
 	released, current := examples(releasedPage), examples(currentPage)
 	delete(released, "schema_version") // every migration changes this example's output
-	if len(released) == 0 {
-		return errors.New("found no examples in the release's SQL reference")
+	if len(released) == 0 || len(current) == 0 {
+		return errors.New("found no examples in the SQL reference")
 	}
 	for _, name := range slices.Sorted(maps.Keys(released)) {
-		if current[name] != released[name] {
+		if strings.Contains(currentPage, "\n### "+name+"\n") && current[name] != released[name] {
 			err = errors.Join(err, fmt.Errorf("SQL reference, %s: the release has\n%s\nand the working tree\n%s", name, released[name], current[name]))
 		}
 	}

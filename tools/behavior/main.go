@@ -1,4 +1,4 @@
-// Command behavior fails if the working tree behaves differently from the newest release.
+// Command behavior fails if the working tree behaves differently from the last release.
 //
 //	behavior [-only CHECK] [-keep DIR] ROOT
 //
@@ -11,37 +11,24 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/pgqueue/pgqueue/tools/internal/lastrelease"
 )
 
-// A difference is an accepted deviation from a release. It replaces text in one file of the release's checks, so that the check passes
-// while everything else in it is still enforced.
+// A difference is an accepted deviation from the release. It replaces text in one file of the release's checks, so that the check passes
+// while everything else in it is still enforced. It has either Step or Unpromised.
 type difference struct {
-	Release  string // the release's commit, as listed in tools/compat/releases.txt
-	Kind     kind
-	Reason   string
-	File     string
-	Old, New string // New replaces Old, which must occur exactly once in File
-	Test     string // optional: the one test of the model or the examples that must fail without the difference, which saves running the others
+	// Step quotes the changelog's upgrade step for a change in something that the release's manual showed.
+	Step string
+	// Unpromised says why no step is needed: the check relies on something internal, or on a result not gaining a column or field.
+	Unpromised string
+	File       string
+	Old, New   string // New replaces Old, which must occur exactly once in File
 }
-
-type kind int
-
-const (
-	// corrected means that the release's check expects a wrong result, which has since been fixed. The check must fail without this
-	// difference.
-	corrected kind = iota + 1
-	// internal means that the release's check uses something internal that has since changed: a table, a name that starts with _ or an
-	// internal package. A difference of this kind adapts the check to that change, and must not alter the results that the check expects.
-	internal
-	// added means that the JSON in an error's DETAIL has gained a field since the release. The release's check must fail unless this
-	// difference is applied to it.
-	added
-)
 
 func main() {
 	only := flag.String("only", "", "run one check: model, examples, pages, reference, or the path of a page")
@@ -65,8 +52,15 @@ func run(root, only, dir string) (err error) {
 		}
 		names = []string{only}
 	}
-	release, err := newestRelease(root)
+	release, changes, err := lastrelease.Find(root)
 	if err != nil {
+		return err
+	}
+	var listed []difference
+	if release == differencesFrom {
+		listed = differences
+	}
+	if err := requireSteps(listed, changes); err != nil {
 		return err
 	}
 	if dir == "" {
@@ -81,7 +75,6 @@ func run(root, only, dir string) (err error) {
 	if err := t.assemble(root, release); err != nil {
 		return fmt.Errorf("combine release %s with the working tree: %w", release, err)
 	}
-	listed := slices.DeleteFunc(slices.Clone(differences), func(d difference) bool { return d.Release != release })
 	fmt.Printf("the checks of release %s against the working tree, with %d listed differences\n", release, len(listed))
 	if err := verifyDifferences(t, listed, names, t.check); err != nil {
 		return fmt.Errorf("%w\nsee \"Behavior\" in CONTRIBUTING.md", err)
@@ -89,18 +82,22 @@ func run(root, only, dir string) (err error) {
 	return nil
 }
 
-func newestRelease(root string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(root, "tools/compat/releases.txt"))
-	if err != nil {
-		return "", err
+// requireSteps fails unless each difference quotes the changes since the release, or says why it needs no upgrade step.
+func requireSteps(listed []difference, changes string) error {
+	changes = strings.Join(strings.Fields(changes), " ") // a quotation may span lines
+	for _, d := range listed {
+		if (d.Step == "") == (d.Unpromised == "") {
+			return fmt.Errorf("the listed difference in %s needs either Step or Unpromised", d.File)
+		}
+		if !strings.Contains(changes, d.Step) {
+			return fmt.Errorf("the listed difference in %s quotes %q, which CHANGELOG.md lacks above the last release", d.File, d.Step)
+		}
 	}
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	return lines[len(lines)-1], nil
+	return nil
 }
 
-// verifyDifferences applies the listed differences to the release's checks, and requires that the named checks pass. To find differences
-// that are no longer needed, it then leaves out one at a time, and requires that the affected check fails. Differences of kind internal are
-// never left out.
+// verifyDifferences applies the listed differences to the release's checks, and requires that the named checks pass. To find upgrade steps
+// that describe no change, it then leaves out each difference that has one, and requires that the affected check fails.
 func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
 	originals, err := t.originals(listed)
 	if err != nil {
@@ -116,19 +113,16 @@ func verifyDifferences(t tree, listed []difference, names []string, check func(n
 	for i, d := range listed {
 		name := checkOf(d.File)
 		selected := slices.Contains(names, name) || isPage(name) && slices.Contains(names, "pages")
-		if d.Kind == internal || !selected {
+		if d.Step == "" || !selected {
 			continue
 		}
 		if err := t.apply(originals, slices.Delete(slices.Clone(listed), i, i+1)); err != nil {
 			return err
 		}
-		if d.Test != "" {
-			name += "/" + d.Test
-		}
 		if check(name) == nil {
-			stale = errors.Join(stale, fmt.Errorf("a listed difference no longer occurs, so remove it: %s: %s", d.File, d.Reason))
+			stale = errors.Join(stale, fmt.Errorf("a listed difference no longer occurs, so remove it: %s: %s", d.File, d.Step))
 		} else {
-			fmt.Printf("differs in %s: %s\n", d.File, d.Reason)
+			fmt.Printf("differs in %s: %s\n", d.File, d.Step)
 		}
 	}
 	return errors.Join(stale, t.apply(originals, listed))

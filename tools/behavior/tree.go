@@ -109,6 +109,11 @@ func (t tree) addReleased(file string, content []byte, mode fs.FileMode) error {
 	if rest, found := strings.CutPrefix(file, "internal/"); found {
 		return t.write("internal/"+releasedInternal+rest, content, mode)
 	}
+	if strings.HasPrefix(file, referenceExamples) {
+		if _, err := os.Stat(t.path(file)); errors.Is(err, fs.ErrNotExist) {
+			return nil // the function has been removed, and the generator rejects an example without a function
+		}
+	}
 	switch {
 	case isCheck(file):
 		return t.write(file, content, mode)
@@ -155,9 +160,6 @@ func (t tree) addRequirements(releasedText []byte) error {
 func (t tree) originals(listed []difference) (map[string]string, error) {
 	texts := map[string]string{}
 	for _, d := range listed {
-		if d.Kind < corrected || d.Kind > added || strings.TrimSpace(d.Reason) == "" {
-			return nil, fmt.Errorf("the listed difference in %s needs a kind and a reason", d.File)
-		}
 		if !isCheck(d.File) {
 			return nil, fmt.Errorf("the listed difference in %s is not in a check", d.File)
 		}

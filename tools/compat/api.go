@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +19,7 @@ func load(dir string) ([]*packages.Package, error) {
 	if err != nil {
 		return nil, err
 	}
-	paths := slices.DeleteFunc(lines(list), func(path string) bool {
+	paths := slices.DeleteFunc(strings.Fields(list), func(path string) bool {
 		return strings.HasPrefix(path+"/", module+"/integration/") || strings.HasPrefix(path+"/", module+"/examples/")
 	})
 	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.LoadSyntax, BuildFlags: []string{"-buildvcs=false"}}, paths...)
@@ -38,19 +39,27 @@ func importable(loaded []*packages.Package) map[string]*types.Package {
 	return found
 }
 
-func apiBreaks(released, current map[string]*types.Package) []string {
-	var found []string
+// changedName matches the start of a message of apidiff, such as "Hooks: ", "Config.Hooks: " or "(*Client).Retry: ". The names follow a
+// path if they belong to another package.
+var changedName = regexp.MustCompile(`^(?:\S*/\w+\.)?\(?\*?(\w+)(?:\[.*?\])?\)?(?:\.(\w+))?`)
+
+func apiLosses(released, current map[string]*types.Package) []fact {
+	var found []fact
 	for path, old := range released {
 		if current[path] == nil {
-			found = append(found, "go: "+path+": package removed")
+			found = append(found, fact{text: "Go package removed", names: []string{path}, goPackage: path})
 			continue
 		}
 		for _, change := range apidiff.Changes(old, current[path]).Changes {
-			if !change.Compatible {
-				found = append(found, "go: "+path+": "+strings.ReplaceAll(change.Message, module+"/", ""))
+			if change.Compatible || strings.HasSuffix(change.Message, "old is comparable, new is not") {
+				continue
 			}
+			names := strings.Fields(changedName.ReplaceAllString(changedName.FindString(change.Message), "$1 $2"))
+			if path != "pgqueue" { // the changelog writes the names of the main package without a qualifier
+				names = slices.Insert(names, 0, old.Name())
+			}
+			found = append(found, fact{text: path + "." + strings.ReplaceAll(change.Message, module+"/", ""), names: names, goPackage: path})
 		}
 	}
-	slices.Sort(found)
-	return slices.Compact(found)
+	return found
 }

@@ -3,14 +3,14 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
-// edit is a test case that changes a fixture by replacing the string "from" with the string "to". want is a substring of the
-// incompatibility that must then be reported, or "" if the change is compatible.
+// edit is a test case that changes a fixture by replacing the string "from" with the string "to". want lists the names that then need an
+// upgrade step, with a comma between losses, or is "" if the change is compatible.
 type edit struct{ name, from, to, want string }
 
 func testEdits(t *testing.T, fixture string, read func(*testing.T, string) surface, edits []edit) {
@@ -21,9 +21,13 @@ func testEdits(t *testing.T, fixture string, read func(*testing.T, string) surfa
 			if !strings.Contains(fixture, e.from) {
 				t.Fatalf("the fixture has no %q", e.from)
 			}
-			got := strings.Join(breaks(released, read(t, strings.ReplaceAll(fixture, e.from, e.to))), "\n")
-			if !strings.Contains(got, e.want) || e.want == "" && got != "" {
-				t.Errorf("breaks are %q, want %q", got, e.want)
+			var names []string
+			for _, loss := range losses(released, read(t, strings.ReplaceAll(fixture, e.from, e.to))) {
+				names = append(names, strings.Join(loss.names, " "))
+			}
+			slices.Sort(names)
+			if got := strings.Join(slices.Compact(names), ", "); got != e.want {
+				t.Errorf("lost %q, want %q", got, e.want)
 			}
 		})
 	}
@@ -35,7 +39,13 @@ import "encoding/json"
 
 func Exported(int) {}
 
-var routes = []string{"GET /tasks/{id}"}
+type Options struct{ Limit int }
+
+func (*Options) Check() {}
+
+type Task[T any] struct{}
+
+func (*Task[T]) Run() {}
 
 type row struct {
 	Count int "json:\"count,omitempty\""
@@ -46,49 +56,59 @@ func emit(v any) { json.Marshal(v) }
 
 func newListCommand() { emit(row{}) }
 
-func newShowCommand() {
+func newShowOneCommand() {
 	out := map[string]any{"row": &row{}}
 	out["token"] = ""
 	emit(out)
 }
 `
 
-// goReader returns a function that reads the interface of one source file, as the package at path in the module.
-func goReader(path string) func(*testing.T, string) surface {
-	return func(t *testing.T, source string) surface {
-		dir := t.TempDir()
-		for name, text := range map[string]string{"go.mod": "module " + module + "/" + path + "\ngo 1.26\n", "tool.go": source} {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		loaded, err := load(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return surface{importable(loaded), append(jsonFacts(loaded), routeFacts(loaded)...)}
+// readModule reads the interface of a module with the given source files.
+func readModule(t *testing.T, files map[string]string) surface {
+	dir := t.TempDir()
+	tree := fstest.MapFS{"go.mod": {Data: []byte("module " + module + "\ngo 1.26\n")}}
+	for name, text := range files {
+		tree[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-}
-
-func TestComparableParams(t *testing.T) {
-	testEdits(t, "package gen; type FailParams struct{ ID int }", goReader("gen"), []edit{
-		{"new slice", "ID int", "ID int; Log []byte", "FailParams: old is comparable, new is not"},
-		{"new pointer to a slice", "ID int", "ID int; Log *[]byte", ""},
-	})
+	if err := os.CopyFS(dir, tree); err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := load(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return surface{importable(loaded), jsonFacts(loaded)}
 }
 
 func TestGoSource(t *testing.T) {
-	testEdits(t, goFixture, goReader("cmd/tool"), []edit{
+	read := func(t *testing.T, source string) surface {
+		return readModule(t, map[string]string{"cmd/tool/tool.go": source})
+	}
+	testEdits(t, goFixture, read, []edit{
 		{"new function", "func emit", "func New() {}\nfunc emit", ""},
 		{"new field", "Count int", "More bool\nCount int64", ""},
-		{"new route, renamed wildcard", `{id}"`, `{task}", "GET /more"`, ""},
-		{"changed signature", "Exported(int)", "Exported(string)", "Exported: changed"},
-		{"removed package", "package tool", "package main", "package removed"},
-		{"changed method of a route", "GET", "POST", "GET /tasks/{}"},
-		{"renamed nested field", `\"id\"`, `\"uuid\"`, "show prints .row.items[].id as string"},
-		{"changed field type", "Count int", "Count string", "list prints .count as number"},
-		{"renamed map key", `"token"`, `"secret"`, "show prints .token"},
-		{"field left in another command", "emit(row{})", "", "list prints .count"},
+		{"struct that stops being comparable", "Limit int", "Limit int; Log []byte", ""},
+		{"changed signature", "Exported(int)", "Exported(string)", "tool Exported"},
+		{"removed field", "Limit int", "", "tool Options Limit"},
+		{"removed method", "Check()", "check()", "tool Options Check"},
+		{"removed method of a generic type", "Run()", "run()", "tool Task Run"},
+		{"removed package", "package tool", "package main", "cmd/tool"},
+		{"renamed nested field", `\"id\"`, `\"uuid\"`, "list id, show-one id"},
+		{"changed field type", "Count int", "Count string", "list count, show-one count"},
+		{"renamed map key", `"token"`, `"secret"`, "show-one token"},
+		{"field left in another command", "emit(row{})", "", "list count, list id, list items"},
+	})
+}
+
+func TestJSONOfInternalPackage(t *testing.T) {
+	read := func(t *testing.T, source string) surface {
+		return readModule(t, map[string]string{
+			"cmd/tool/tool.go":          `package main; import "` + module + `/internal/report"; func newHammerCommand() { report.Print() }; func main() {}`,
+			"internal/report/report.go": source,
+		})
+	}
+	testEdits(t, `package report; import "encoding/json"; func Print() { json.Marshal(map[string]int{"calls": 1}) }`, read, []edit{
+		{"renamed field", "calls", "count", "hammer calls"},
 	})
 }
 
@@ -98,6 +118,7 @@ create type pgqueue.state as enum ('A', 'B');
 create type pgqueue.receipt as (id int, name text);
 create view pgqueue.counts as select 1 as ready;
 create function pgqueue.f(a int, b text = null, c text = null) returns pgqueue.receipt language plpgsql as 'begin end';
+create function pgqueue.list() returns table (x int, y int) language plpgsql as 'begin end';
 create function pgqueue._internal() returns int return 1;
 `
 
@@ -119,21 +140,22 @@ func TestSQL(t *testing.T) {
 		{"argument made optional", "a int", "a int = null", ""},
 		{"new function, internal one removed", "_internal", "g", ""},
 		{"new enum value", "'B'", "'B', 'C'", ""},
-		{"inserted argument", "c text", "d text = null, c text", "f() argument 3 is c"},
-		{"renamed argument", "b text", "x text", "f() takes b text"},
-		{"changed argument type", "a int", "a uuid", "f() takes a integer"},
-		{"argument made required", "b text = null", "b text", "f() can be called with 1 arguments"},
-		{"overload", "_internal()", "f(a int)", "f() is not overloaded"},
-		{"changed result", "returns pgqueue.receipt", "returns int", "f() returns pgqueue.receipt"},
-		{"appended result column", "name text", "name text, more int", "receipt has exactly the columns id, name"},
-		{"changed view column", "1 as ready", "true as ready", "counts has the column ready integer"},
-		{"removed enum value", ", 'B'", "", "state has the value B"},
+		{"new and moved result columns", "id int, name text", "more int, name text, id int", ""},
+		{"new and moved table columns", "x int, y int", "y int, z int, x int", ""},
+		{"new view column", "1 as ready", "2 as running, 1 as ready", ""},
+		{"removed function", "pgqueue.f(", "pgqueue._f(", "f"},
+		{"inserted argument, which moves two", "b text", "d text = null, b text", "f b"},
+		{"removed argument, which moves two", "a int, ", "", "f a"},
+		{"removed last argument", ", c text = null", "", "f c"},
+		{"renamed argument", "b text", "x text", "f b"},
+		{"changed argument type", "a int", "a uuid", "f a"},
+		{"argument made required", "b text = null", "b text", "f b"},
+		{"overload", "_internal()", "f(a int)", "f"},
+		{"changed result", "returns pgqueue.receipt", "returns int", "f"},
+		{"removed result column", ", name text", "", "receipt name"},
+		{"renamed table column", "y int", "z int", "list y"},
+		{"changed view column", "1 as ready", "true as ready", "counts ready"},
+		{"removed view", "pgqueue.counts", "pgqueue._counts", "counts"},
+		{"removed enum value", ", 'B'", "", "state B"},
 	})
-}
-
-func TestAcceptedDifferences(t *testing.T) {
-	got := problems([]string{"known", "new"}, []string{"known", "fixed"})
-	if want := []string{"new", "remove from tools/compat/accepted: fixed"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"go/ast"
+	"go/constant"
 	"go/types"
 	"reflect"
 	"regexp"
@@ -13,8 +14,12 @@ import (
 	"golang.org/x/tools/go/types/typeutil"
 )
 
-// constructor matches the function that builds a command, and captures the command's name.
-var constructor = regexp.MustCompile(`^new(\w+)Command$`)
+var (
+	// constructor matches the function that builds a command, and captures the command's name.
+	constructor = regexp.MustCompile(`^new(\w+)Command$`)
+	wordStart   = regexp.MustCompile(`([a-z])([A-Z])`)
+	lastField   = regexp.MustCompile(`\.([^.\[ ]+)[^.]*$`)
+)
 
 // declaration is the source of a function or of a package-level variable.
 type declaration struct {
@@ -24,19 +29,21 @@ type declaration struct {
 
 // jsonFacts lists the JSON fields that each CLI command prints, with their types, and those that it reads. It follows references in the
 // source from the command's constructor to the values that are encoded, so it also finds fields that are printed only in rare cases. The
-// fields of error output, which all commands share, are listed under "main".
-func jsonFacts(loaded []*packages.Package) []string {
+// fields of error output, which all commands share, are listed under "pgqueue".
+func jsonFacts(loaded []*packages.Package) []fact {
 	declared := declarations(loaded)
-	var facts []string
+	var facts []fact
 	for object := range declared {
-		command := object.Name()
-		if match := constructor.FindStringSubmatch(command); match != nil {
-			command = strings.ToLower(match[1])
-		} else if command != "main" {
+		command := "pgqueue"
+		if match := constructor.FindStringSubmatch(object.Name()); match != nil {
+			command = strings.ToLower(wordStart.ReplaceAllString(match[1], "$1-$2"))
+		} else if object.Name() != "main" {
 			continue
 		}
-		for _, field := range reachableFields(declared, object, map[types.Object]bool{}) {
-			facts = append(facts, command+" "+field)
+		fields := reachableFields(declared, object, map[types.Object]bool{})
+		slices.Sort(fields)
+		for _, field := range slices.Compact(fields) {
+			facts = append(facts, fact{text: command + " " + field, names: []string{command, lastField.FindStringSubmatch(field)[1]}})
 		}
 	}
 	return facts
@@ -45,7 +52,7 @@ func jsonFacts(loaded []*packages.Package) []string {
 func declarations(loaded []*packages.Package) map[types.Object]declaration {
 	declared := map[types.Object]declaration{}
 	for _, p := range loaded {
-		if !strings.HasPrefix(p.PkgPath, module+"/cmd/") {
+		if !strings.HasPrefix(p.PkgPath, module+"/cmd/") && !strings.HasPrefix(p.PkgPath, module+"/internal/") {
 			continue
 		}
 		for _, file := range p.Syntax {
@@ -69,7 +76,8 @@ func declarations(loaded []*packages.Package) map[types.Object]declaration {
 
 func reachableFields(declared map[types.Object]declaration, from types.Object, seen map[types.Object]bool) []string {
 	d, ok := declared[from]
-	if !ok || seen[from] {
+	// The root command only assembles the others, whose fields must not be listed under it too.
+	if !ok || seen[from] || from.Name() == "newRootCommand" {
 		return nil
 	}
 	seen[from] = true
@@ -77,19 +85,15 @@ func reachableFields(declared map[types.Object]declaration, from types.Object, s
 	for node := range ast.Preorder(d.node) {
 		switch node := node.(type) {
 		case *ast.Ident:
-			// Do not follow the root command to the constructors of its subcommands, or all their fields would be listed under it too.
-			if from.Name() != "newRootCommand" || !constructor.MatchString(node.Name) {
-				fields = append(fields, reachableFields(declared, d.info.Uses[node], seen)...)
-			}
+			fields = append(fields, reachableFields(declared, d.info.Uses[node], seen)...)
 		case *ast.CallExpr:
 			for _, value := range encodedArguments(declared, d.info, node, nil) {
 				fields = append(fields, d.valueFields("", value)...)
 			}
 		case *ast.CompositeLit:
 			// "pgqueue enqueue" has a table of the JSON fields that it accepts in a line of input. Each entry is a requestField literal
-			// whose first element is the field's name. In releases up to schema 13, that type is called "member".
-			name := d.info.TypeOf(node).String()
-			if (name == module+"/cmd/pgqueue.requestField" || name == module+"/cmd/pgqueue.member") && len(node.Elts) > 0 {
+			// whose first element is the field's name.
+			if d.info.TypeOf(node).String() == module+"/cmd/pgqueue.requestField" && len(node.Elts) > 0 {
 				fields = append(fields, "reads ."+stringValue(d.info.Types[node.Elts[0]]))
 			}
 		}
@@ -226,4 +230,12 @@ func structFields(path string, s *types.Struct, outer []types.Type) []string {
 		}
 	}
 	return fields
+}
+
+// stringValue returns the value of a string constant, and "" for any other expression.
+func stringValue(expression types.TypeAndValue) string {
+	if expression.Value == nil || expression.Value.Kind() != constant.String {
+		return ""
+	}
+	return constant.StringVal(expression.Value)
 }

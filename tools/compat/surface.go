@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 )
 
@@ -17,33 +16,13 @@ import (
 type surface struct {
 	// packages are the importable Go packages, by path within the module.
 	packages map[string]*types.Package
-	// facts are statements that a user can rely on, such as "cli: pgqueue work --exec VALUE". A compatible version
-	// has all the facts of a release, and possibly more.
-	facts []string
+	// facts describe the SQL functions and the CLI.
+	facts []fact
 }
 
-// breaks returns one message for each part of the released interface that the current version removes or changes incompatibly.
-func breaks(released, current surface) []string {
-	found := apiBreaks(released.packages, current.packages)
-	for _, fact := range without(released.facts, current.facts) {
-		found = append(found, "lost "+fact)
-	}
-	return found
-}
-
-func readRelease(root, work, commit string) (surface, error) {
-	archive, err := run(root, "", "git", "archive", commit)
-	if err != nil {
-		return surface{}, fmt.Errorf("this check needs the full git history: %w", err)
-	}
-	dir := filepath.Join(work, commit)
-	if err := os.Mkdir(dir, 0o755); err != nil {
-		return surface{}, err
-	}
-	if _, err := run(dir, archive, "tar", "-xf", "-"); err != nil {
-		return surface{}, err
-	}
-	return readSurface(dir, work, commit)
+// losses returns each part of the released interface that the current version removes or changes incompatibly.
+func losses(released, current surface) []fact {
+	return append(apiLosses(released.packages, current.packages), lost(released.facts, current.facts)...)
 }
 
 func readSurface(dir, work, name string) (surface, error) {
@@ -68,24 +47,31 @@ func readSurface(dir, work, name string) (surface, error) {
 		return surface{}, err
 	}
 	s := surface{packages: importable(loaded)}
-	for kind, facts := range map[string][]string{"cli": lines(commands), "json": jsonFacts(loaded), "route": routeFacts(loaded), "sql": catalog} {
+	for kind, facts := range map[string][]fact{"CLI": parseFacts(commands), "JSON": jsonFacts(loaded), "SQL": catalog} {
 		if len(facts) == 0 {
 			return surface{}, fmt.Errorf("the %s check found nothing to compare", kind)
 		}
-		for _, fact := range facts {
-			s.facts = append(s.facts, kind+": "+fact)
+		s.facts = append(s.facts, facts...)
+	}
+	return s, nil
+}
+
+// parseFacts reads lines of the form "text|parent|names", in which spaces separate the names.
+func parseFacts(output string) []fact {
+	var facts []fact
+	for line := range strings.Lines(output) {
+		if fields := strings.Split(line, "|"); len(fields) == 3 {
+			facts = append(facts, fact{text: fields[0], parent: fields[1], names: strings.Fields(fields[2])})
 		}
 	}
-	slices.Sort(s.facts)
-	s.facts = slices.Compact(s.facts)
-	return s, nil
+	return facts
 }
 
 //go:embed probe.go.txt
 var probe []byte
 
 // buildWithProbe builds the CLI in dir together with the extra file probe.go.txt, and returns the binary's path. The extra file adds the
-// command "compat-probe", which prints all commands and flags. Parsing the help text instead would miss the deprecated ones.
+// command "compat-probe", which prints all commands and flags. Parsing the help text instead would miss the hidden ones.
 func buildWithProbe(dir, work string) (string, error) {
 	source, overlay, binary := filepath.Join(work, "probe.go"), filepath.Join(work, "overlay.json"), filepath.Join(work, "pgqueue")
 	text, err := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(dir, "cmd/pgqueue/zz_probe.go"): source}})
@@ -103,10 +89,10 @@ func buildWithProbe(dir, work string) (string, error) {
 var catalogQuery string
 
 // sqlFacts installs a schema in a new database and describes its public objects.
-func sqlFacts(database, schema string) ([]string, error) {
+func sqlFacts(database, schema string) ([]fact, error) {
 	script := "create database :\"name\";\n\\connect :name\n" + schema + "\n" + catalogQuery
 	out, err := run("", script, "psql", "-XqAt", "-v", "ON_ERROR_STOP=1", "-v", "name="+database)
-	return lines(out), err
+	return parseFacts(out), err
 }
 
 func run(dir, stdin, name string, args ...string) (string, error) {

@@ -1,0 +1,19 @@
+package lastrelease
+
+import "testing"
+
+func TestChangesSince(t *testing.T) {
+	const introduction, older = "# Changelog\n\nIntroduction.\n", "\n## 0.1.0 (schema 1, commit abc)\n\nOlder.\n"
+	const released = introduction + "\n## 0.2.0 (schema 2)\n\nOld.\n" + older
+	for current, want := range map[string]string{
+		released: "",
+		introduction + "\n## Unreleased (schema 3)\n\nNew.\n\n## 0.2.0 (schema 2, commit def)\n\nOld.\n" + older: "Unreleased (schema 3)\n\nNew.\n",
+	} {
+		if got, err := changesSince(released, current); got != want || err != nil {
+			t.Errorf("got %q and %v, want %q", got, err, want)
+		}
+	}
+	if got, err := changesSince(released, introduction+older); err == nil {
+		t.Errorf("got %q from a changelog without the release's heading", got)
+	}
+}
