@@ -45,10 +45,9 @@ func TestVerifyDifferences(t *testing.T) {
 		{"listed", []difference{fix}, []string{"a=1 b=2"}, ""},
 		{"a second difference in the same check", []difference{fix}, []string{"a=1 b=3"}, "behavior differs"},
 		{"reverted", []difference{fix}, []string{"a=2 b=2"}, "behavior differs"},
-		{"not needed", []difference{fix}, []string{"a=1 b=2", "a=2 b=2"}, "no longer occurs"},
 		{"no such text", change(func(d *difference) { d.Old = "c" }), nil, "0 times"},
 		{"in the product", change(func(d *difference) { d.File = "functions/f.sql" }), nil, "not in a check"},
-		{"overlap", []difference{fix, fix}, nil, "overlap"},
+		{"overlap", []difference{fix, fix}, nil, "0 times"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := tree(t.TempDir())

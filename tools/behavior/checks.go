@@ -18,21 +18,6 @@ const (
 	referenceExamples = "docs/sql/"
 )
 
-// checkOf returns the name of the narrowest check that covers a file, in the form that the flag -only accepts.
-func checkOf(file string) string {
-	switch {
-	case file == referencePage || strings.HasPrefix(file, referenceExamples):
-		return "reference"
-	case isPage(file):
-		return file
-	case strings.HasPrefix(file, "integration/documents/"):
-		return "pages"
-	case strings.HasPrefix(file, "integration/model/"):
-		return "model"
-	}
-	return "examples"
-}
-
 func isPage(name string) bool { return strings.HasSuffix(name, ".md") }
 
 func (t tree) check(name string) error {

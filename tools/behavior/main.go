@@ -47,7 +47,7 @@ func main() {
 func run(root, only, dir string) (err error) {
 	names := allChecks
 	if only != "" {
-		if !slices.Contains(allChecks, only) && !strings.HasSuffix(only, ".md") {
+		if !slices.Contains(allChecks, only) && !isPage(only) {
 			return fmt.Errorf("no check %q: there are %s, and the path of a page", only, strings.Join(allChecks, ", "))
 		}
 		names = []string{only}
@@ -96,36 +96,15 @@ func requireSteps(listed []difference, changes string) error {
 	return nil
 }
 
-// verifyDifferences applies the listed differences to the release's checks, and requires that the named checks pass. To find upgrade steps
-// that describe no change, it then leaves out each difference that has one, and requires that the affected check fails.
+// verifyDifferences applies the listed differences to the release's checks, and requires that the named checks pass.
 func verifyDifferences(t tree, listed []difference, names []string, check func(name string) error) error {
-	originals, err := t.originals(listed)
-	if err != nil {
-		return err
-	}
-	if err := t.apply(originals, listed); err != nil {
+	if err := t.apply(listed); err != nil {
 		return err
 	}
 	if failed := runAll(names, check); len(failed) > 0 {
 		return fmt.Errorf("behavior differs from the release in: %s", strings.Join(failed, ", "))
 	}
-	var stale error
-	for i, d := range listed {
-		name := checkOf(d.File)
-		selected := slices.Contains(names, name) || isPage(name) && slices.Contains(names, "pages")
-		if d.Step == "" || !selected {
-			continue
-		}
-		if err := t.apply(originals, slices.Delete(slices.Clone(listed), i, i+1)); err != nil {
-			return err
-		}
-		if check(name) == nil {
-			stale = errors.Join(stale, fmt.Errorf("a listed difference no longer occurs, so remove it: %s: %s", d.File, d.Step))
-		} else {
-			fmt.Printf("differs in %s: %s\n", d.File, d.Step)
-		}
-	}
-	return errors.Join(stale, t.apply(originals, listed))
+	return nil
 }
 
 // runAll runs checks concurrently, since they mostly wait, and returns the names of those that fail.

@@ -155,40 +155,20 @@ func (t tree) addRequirements(releasedText []byte) error {
 	return t.write("go.mod", modfile.Format(current.Syntax), 0o644)
 }
 
-// originals validates the accepted differences in listed. It returns a map from the path of each file that they edit to the file's text
-// before any edit.
-func (t tree) originals(listed []difference) (map[string]string, error) {
-	texts := map[string]string{}
+// apply edits the release's checks as the listed differences say.
+func (t tree) apply(listed []difference) error {
 	for _, d := range listed {
 		if !isCheck(d.File) {
-			return nil, fmt.Errorf("the listed difference in %s is not in a check", d.File)
+			return fmt.Errorf("the listed difference in %s is not in a check", d.File)
 		}
 		text, err := os.ReadFile(t.path(d.File))
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if n := strings.Count(string(text), d.Old); n != 1 {
-			return nil, fmt.Errorf("the release's %s has %q %d times, want once", d.File, d.Old, n)
+			return fmt.Errorf("the release's %s has %q %d times, want once", d.File, d.Old, n)
 		}
-		texts[d.File] = string(text)
-	}
-	return texts, nil
-}
-
-// apply applies the listed differences to the unchanged texts in originals, and writes the resulting files to the tree. That also undoes
-// any difference that an earlier call applied and that is no longer listed.
-func (t tree) apply(originals map[string]string, listed []difference) error {
-	for file, text := range originals {
-		for _, d := range listed {
-			if d.File != file {
-				continue
-			}
-			if strings.Count(text, d.Old) != 1 {
-				return fmt.Errorf("listed differences overlap at %q in %s", d.Old, file)
-			}
-			text = strings.Replace(text, d.Old, d.New, 1)
-		}
-		if err := t.write(file, []byte(text), 0o644); err != nil { // an existing file keeps its mode
+		if err := t.write(d.File, []byte(strings.Replace(string(text), d.Old, d.New, 1)), 0o644); err != nil { // the file keeps its mode
 			return err
 		}
 	}
