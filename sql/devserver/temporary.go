@@ -37,7 +37,7 @@ type Server struct {
 	dir      string
 	port     int
 	tcp      bool
-	env      *[]string // a pointer, so that Server stays comparable
+	env      []string
 	lock     *os.File
 
 	mu      sync.Mutex
@@ -66,7 +66,7 @@ func StartTemporary(ctx context.Context, options Options) (*Server, error) {
 	if err := removeStale(base); err != nil {
 		return nil, fmt.Errorf("remove folders of dead servers: %w", err)
 	}
-	s := &Server{programs: programs, account: account, tcp: options.TCP, env: &options.Env, port: devPort}
+	s := &Server{programs: programs, account: account, tcp: options.TCP, env: options.Env, port: devPort}
 	if err := s.create(ctx, base, options.Settings); err != nil {
 		return nil, errors.Join(err, s.Stop(context.WithoutCancel(ctx)))
 	}
@@ -202,7 +202,7 @@ func (s *Server) start(ctx context.Context) error {
 	}
 	cmd := command(context.Background(), s.account, s.dataDir(), s.programs.Path("postgres"),
 		"-D", s.dataDir(), "-c", "config_file="+s.configFile(), "-p", strconv.Itoa(s.port))
-	cmd.Env = append(cmd.Env, *s.env...)
+	cmd.Env = append(cmd.Env, s.env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	setParentDeathSignal(cmd.SysProcAttr, syscall.SIGQUIT)
 	s.process, err = startProcess(cmd)

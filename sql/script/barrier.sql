@@ -4,16 +4,31 @@ which the upgrade locks exclusively. If _upgrade_barrier is gone once it has the
 the catalog, so it does not depend on the caller's snapshot.
 */ -}}
 
-{{- /* Generates the statements that forward a call of function p (a row of pg_proc) to the function named n.name. */ -}}
+{{- /* The public functions and arguments that a release has removed. */ -}}
+{{- define "removed" -}}
+'{next_due, claim.polling, declare_task.keep_limits, diagnose.retention, prune.after, prune.discarded_retention, prune.lost_retention}'
+{{- end }}
+
+{{- /*
+Generates the statements that forward a call of function p (a row of pg_proc) to the function named n.name. The call fails if it has a
+value for a removed argument.
+*/ -}}
 {{- define "forward" -}}
-format(case
+array_to_string(array(
+				select format('if $%s is not null then raise undefined_function using message = %L; end if; ', i,
+					format('pgqueue.%s has no argument %s in this version', n.name, p.proargnames[i]))
+				from generate_series(1, p.pronargs) i
+				where n.name || '.' || p.proargnames[i] = any ({{ template "removed" }})), '')
+			|| format(case
 				when p.prokind = 'p' then 'call %s; return;'
 				when p.prorettype = 'void'::regtype then 'perform %s; return;'
 				when p.proretset then 'return query select %2$s from %1$s forwarded; return;'
 				else 'return %s;'
 			end,
-			format('pgqueue.%I(%s)', n.name,
-				(select string_agg(format('%I => $%s', p.proargnames[i], i), ', ' order by i) from generate_series(1, p.pronargs) i)),
+			format('pgqueue.%I(%s)', n.name, (
+				select string_agg(format('%I => $%s', p.proargnames[i], i), ', ' order by i)
+				from generate_series(1, p.pronargs) i
+				where n.name || '.' || p.proargnames[i] <> all ({{ template "removed" }}))),
 			(select coalesce(string_agg(format('forwarded.%I', a.attname), ', ' order by a.attnum), '*')
 				from pg_type t join pg_attribute a on a.attrelid = t.typrelid
 				where t.oid = p.prorettype and a.attnum > 0 and not a.attisdropped))

@@ -98,7 +98,7 @@ select set_config('lock_timeout', '0', true), array(
 		and has_schema_privilege(c.relnamespace, 'usage') and has_table_privilege(c.oid, 'select'))
 {{- end }}
 
-{{- /* The newest version that older programs cannot work with. */ -}}
+{{- /* The schema version of the oldest programs that can use the database. */ -}}
 {{- define "breaking version" -}}
 select greatest(max(c.breaking_version), (
 	select pg_get_expr(d.adbin, d.adrelid)::integer
