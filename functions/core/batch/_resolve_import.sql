@@ -35,8 +35,7 @@ begin
 	if (r.refusal).error_code is not null or not (v_by_time or v_has_window or v_derives) then
 		return r;
 	end if;
-	select t.name, t.created_at, t.lock_key, case when p_replacing then 'DISCARDED' else t.status end as status,
-		case when v_has_window or v_derives then t.payload end as payload,
+	select t.name, t.created_at, t.lock_key, case when p_replacing then 'DISCARDED' else t.status end as status, t.payload,
 		coalesce(t.replaced_by, t.superseded_by) is not null or (
 			select true from pgqueue.task_copy c where c.namespace = p_namespace and c.original_id = v_id limit 1) is not null as continued
 	into v_original
@@ -54,8 +53,9 @@ begin
 	-- 3. LATEST, unless the item's on_duplicate has been edited. _supersede compares the payloads' times under the key's lock.
 	if v_by_time and r.lock_key is not null and (p_origin.latest or r.on_duplicate = 'LATEST') then
 		r.requested_at := p_origin.requested_at + {{ template "lead of a correction" }};
-		-- The import of a follower replaces its original's payload. Any other pending original would run as well.
+		-- A pending original already runs a payload that has not been corrected. The import of a follower is LATEST in any case.
 		r.on_duplicate := case when v_original.status in ('READY', 'RUNNING') and v_original.lock_key = r.lock_key
+			and v_original.payload::text is not distinct from r.payload::text
 			and p_origin.on_duplicate is distinct from 'LATEST' then 'REUSE' else 'LATEST' end;
 	end if;
 
