@@ -33,57 +33,36 @@ func encodeValue(what string, v any) (json.RawMessage, error) {
 	return text, checkJSONSize(what, text, maxValueBytes)
 }
 
-// encode returns args as a JSON payload. It returns an error in two cases in which encoding/json would silently lose data. The first is a
-// struct with only unexported fields, which is encoded as {}. The second is invalid UTF-8 in a type with UniquePayload. encoding/json
-// replaces the invalid bytes, so different arguments could get the same payload and be treated as duplicates.
-//
-// A nested struct of that kind, and invalid UTF-8 in another type, are only problems. They matter for any type, because the database may
-// have a declaration that takes a key from the payload.
-func (t *TaskType[T]) encode(args T) (payload json.RawMessage, problems []keyProblem, err error) {
-	if payload, err = marshal("payload", args); err != nil {
-		return nil, nil, err
+// encode returns args as a JSON payload. It returns an error if encoding/json would silently lose data: if it would encode a struct with
+// only unexported fields as {}, or replace the bytes of invalid UTF-8. The handler would get other arguments, and different requests could
+// be taken for duplicates.
+func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
+	payload, err := marshal("payload", args)
+	if err != nil {
+		return nil, err
 	}
 	o := &t.options
 	// Arguments with only unexported fields are allowed if the type has key functions, because the fields may exist only to compute keys.
 	// They are never allowed with UniquePayload, because all tasks would have the payload {} and be duplicates of each other.
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
-	const remedy = "export them or implement json.Marshaler"
-	if string(payload) == "{}" && onlyUnexported(args) {
-		if o.UniquePayload || !keysReadArgs {
-			return nil, nil, invalidArgument("%T has only unexported fields, so its payload is always {}: %s", args, remedy)
-		}
-	} else if bytes.Contains(payload, []byte("{}")) {
-		if lost := emptiedStruct(reflect.ValueOf(args), map[reflect.Value]bool{}); lost != nil {
-			problems = append(problems, lossyPayload(fmt.Sprintf("%s has only unexported fields: %s", lost, remedy)))
+	onlyForKeys := string(payload) == "{}" && keysReadArgs && !o.UniquePayload
+	if !onlyForKeys && bytes.Contains(payload, []byte("{}")) {
+		if lost := emptiedStruct(reflect.ValueOf(args), o.UniquePayload, map[reflect.Value]bool{}); lost != nil {
+			return nil, invalidArgument("%s has only unexported fields, so JSON encodes it as {}: export them, implement json.Marshaler, "+
+				"or tag its field `json:\"-\"`", lost)
 		}
 	}
 	if o.UniquePayload && reflect.TypeFor[T]().Kind() == reflect.Interface { // Define could not know the type
-		problems = append(problems, droppedFieldProblems(reflect.TypeOf(args))...)
+		if problem := o.droppedField(reflect.TypeOf(args)); problem != "" {
+			return nil, invalidArgument("%s", problem)
+		}
 	}
 	// encoding/json writes \ufffd for invalid UTF-8. A valid json.RawMessage can contain that escape too, so if the payload has it, check
 	// whether args really contains invalid UTF-8.
 	if bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
-		if o.UniquePayload {
-			return nil, nil, invalidArgument(
-				"a string is not valid UTF-8, so UniquePayload cannot tell it from others: use []byte for binary data")
-		}
-		problems = append(problems, lossyPayload("a string is not valid UTF-8: use []byte for binary data"))
+		return nil, invalidArgument("a string is not valid UTF-8, so JSON would alter it: use []byte for binary data, or strings.ToValidUTF8")
 	}
-	return payload, problems, nil
-}
-
-// onlyUnexported reports whether args is a struct that holds data but has no field that JSON could encode.
-func onlyUnexported(args any) bool {
-	v := reflect.Indirect(reflect.ValueOf(args))
-	if _, custom := args.(json.Marshaler); custom || v.Kind() != reflect.Struct || v.IsZero() {
-		return false
-	}
-	for _, field := range reflect.VisibleFields(v.Type()) {
-		if field.IsExported() {
-			return false
-		}
-	}
-	return true
+	return payload, nil
 }
 
 // hasInvalidUTF8 reports whether any string in v that encoding/json would encode is invalid UTF-8. seen holds the values already visited,

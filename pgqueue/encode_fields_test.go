@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"encoding/json"
-	"log/slog"
 	"math/big"
 	"net/netip"
 	"reflect"
@@ -124,25 +123,10 @@ func TestDroppedFields(t *testing.T) {
 				reflect.MapOf(reflect.TypeFor[string](), of), reflect.StructOf([]reflect.StructField{{Name: "Field", Type: of}}))
 		}
 		for _, of := range types {
-			got := droppedFieldProblems(of)
-			if (got == nil) != (c.want == "") || got != nil && !strings.Contains(got[0].message, c.want) {
+			got := (&TaskOptions[any]{UniquePayload: true}).droppedField(of)
+			if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("%v: got %v, want %q", of, got, c.want)
 			}
 		}
-	}
-}
-
-// A type that has a problem pays for it only in its first request.
-func TestRepeatedProblemsAllocateNothing(t *testing.T) {
-	c := &Client{warned: new(sync.Map), log: slog.New(slog.DiscardHandler)}
-	allocations := func(options TaskOptions[mixedFields]) float64 {
-		job := Define("job", options)
-		return testing.AllocsPerRun(100, func() {
-			r := job.Request(mixedFields{1, "a"})
-			c.checkKeys(t.Context(), &r)
-		})
-	}
-	if warned, plain := allocations(TaskOptions[mixedFields]{UniquePayload: true}), allocations(TaskOptions[mixedFields]{}); warned > plain {
-		t.Errorf("%v allocations instead of %v", warned, plain)
 	}
 }

@@ -3,15 +3,28 @@ package pgqueue
 import (
 	"encoding/json"
 	"errors"
+	"math/big"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 type hiddenText struct{ text string }
 
 func (h hiddenText) MarshalText() ([]byte, error) { return []byte(h.text), nil }
 
+// bareMessage is a protobuf message without exported fields.
+type bareMessage struct {
+	state int
+	id    int `protobuf:"varint,1"`
+}
+
+func (*bareMessage) ProtoReflect() {}
+
+// D15: arguments that JSON empties or alters are rejected.
 func TestArgumentsThatJSONLoses(t *testing.T) {
 	t.Parallel()
 	type hidden struct{ id int }
@@ -19,6 +32,12 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		Name string `json:"name,omitempty"`
 		Skip string `json:"-"`
 	}
+	type nested struct {
+		Shop  string
+		Order any
+	}
+	// Another module declares Result, and its field CommandTag has only unexported fields.
+	sdk := pgconn.Result{CommandTag: pgconn.NewCommandTag("SELECT 1")}
 	plain, unique := TaskOptions[any]{}, TaskOptions[any]{UniquePayload: true}
 	keyed := TaskOptions[any]{UniqueWhileActive: func(any) string { return "k" }}
 	for _, c := range []struct {
@@ -32,10 +51,24 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{unique, map[string]int{"caf\xe9": 1}, "UTF-8"},
 		{unique, hiddenText{"caf\xe9"}, "UTF-8"},
 		{unique, []any{"\ufffd", `\ufffd`, json.RawMessage(`"\ufffd"`), []byte{0xe9}, named{Skip: "\xe9"}, (*time.Time)(nil)}, ""},
-		{plain, "caf\xe9", ""},
+		{plain, "caf\xe9", "UTF-8"},
 		{unique, hidden{id: 1}, "unexported"},
 		{plain, &hidden{id: 1}, "unexported"},
 		{keyed, hidden{id: 1}, ""},
+		{unique, nested{"eu", hidden{1}}, "hidden has only unexported"},
+		{plain, nested{"eu", hidden{1}}, "hidden has only unexported"},
+		{keyed, []hidden{{1}}, "hidden has only unexported"},
+		{plain, url.URL{User: url.User("ann")}, "Userinfo has only unexported"},
+		{plain, nested{"eu", sdk.CommandTag}, "CommandTag has only unexported"},
+		{plain, sdk, ""},
+		{plain, nested{"eu", &sdk}, ""},
+		{plain, struct{ pgconn.Result }{sdk}, ""},
+		{unique, sdk, "CommandTag has only unexported"},
+		{plain, mixedFields{1, "a"}, ""},
+		{unique, mixedFields{1, "a"}, "mixedFields.tenant"},
+		{unique, nested{"eu", &bareMessage{state: 1}}, ""},
+		{unique, nested{"eu", &bareMessage{id: 1}}, "bareMessage has only unexported"},
+		{unique, []any{struct{}{}, big.NewInt(1), time.Unix(1, 0), hiddenText{"a"}}, ""},
 		{unique, hidden{}, ""},
 		{unique, struct{}{}, ""},
 		{unique, named{Skip: "x"}, ""},

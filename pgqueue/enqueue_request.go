@@ -12,8 +12,7 @@ import (
 // Request describes an enqueue without a [TaskType]. A field with the zero value uses the default that is declared in the database for
 // TaskName, or else the built-in default.
 //
-// Unlike in a TaskType, a Window below 1 ms is [ErrInvalidWindow], and an empty key means none. To have an empty key rejected, declare
-// the type with [Client.Register].
+// Unlike in a TaskType, an empty key means none. To have an empty key rejected, declare the type with [Client.Register].
 type Request struct {
 	TaskName string
 	// Payload is any JSON value. Defaults to null.
@@ -186,8 +185,14 @@ func (r Request) Check() error {
 	return checkJSON("metadata", r.Metadata)
 }
 
-// checkNumbers rejects values that would be truncated or overflow when they are encoded for the database.
+// checkNumbers rejects durations without a unit, and values that would be truncated or overflow when they are encoded for the database.
 func (r Request) checkNumbers() error {
+	if lacksUnit(r.Window) {
+		return &Error{Code: "PQ007", Message: fmt.Sprintf("invalid_window: window_length (%s) %s", r.Window, noUnit), err: ErrInvalidWindow}
+	}
+	if err := checkUnit("delay_at_most", r.DelayAtMost); err != nil {
+		return err
+	}
 	if r.Window%time.Microsecond != 0 {
 		return &Error{Code: "PQ007", Message: fmt.Sprintf("invalid_window: window_length is %s, it must be in whole milliseconds", r.Window), err: ErrInvalidWindow}
 	}
@@ -195,6 +200,9 @@ func (r Request) checkNumbers() error {
 		what   string
 		length time.Duration
 	}{{"backoff", r.Backoff}, {"max_backoff", r.MaxBackoff}, {"timeout", r.Timeout}, {"lease", r.Lease}, {"expires_after", r.ExpiresAfter}} {
+		if err := checkUnit(d.what, d.length); err != nil {
+			return err
+		}
 		if d.length%time.Microsecond != 0 {
 			return invalidArgument("%s is %s, it must be in whole milliseconds", d.what, d.length)
 		}
@@ -244,16 +252,14 @@ type TaskOptions[T any] struct {
 	// UniqueWhileActive returns the active key. While a task with that key is waiting or running, enqueues return
 	// that task.
 	UniqueWhileActive func(args T) string
-	// UniquePayload derives the active key from the task name, queue and payload. It cannot be combined with UniqueWhileActive. If it is
-	// set, an enqueue rejects arguments that contain invalid UTF-8. JSON encoding replaces all invalid bytes with U+FFFD, so different
-	// arguments could otherwise get the same key. The client warns if JSON drops a field of T that is not tagged `json:"-"`.
+	// UniquePayload derives the active key from the task name, queue and payload. It cannot be combined with UniqueWhileActive. Define
+	// panics if JSON drops a field of T that is not tagged `json:"-"`, because different arguments would get the same key.
 	//
 	// JSON drops a field, at any depth, that is unexported, shares its name with an embedded field, or is next to an embedded marshaler
 	// such as time.Time. Types with their own MarshalJSON, and values in fields of an interface type, are not checked.
 	UniquePayload bool
 	// UniqueRequest returns the window key, an idempotency key. For the duration Window after the first request is accepted, repeating that
-	// request returns the same task, and a different request with that key fails with ErrConflict. Window is rounded to milliseconds, with
-	// a warning if it is below 1 ms.
+	// request returns the same task, and a different request with that key fails with ErrConflict. Window is rounded to milliseconds.
 	UniqueRequest func(args T) string
 	Window        time.Duration
 	// ActiveKeyTemplate and WindowKeyTemplate, such as "order:{$.shop}:{$.id}", describe the keys that UniqueWhileActive and UniqueRequest
@@ -326,7 +332,7 @@ func (o *TaskOptions[T]) conflict() string {
 // fill builds the request for args in *r, and stores any error in r.err. It does not return the Request by value, because the struct is
 // large and a batch would have to copy one for each task.
 func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
-	payload, problems, err := t.encode(args)
+	payload, err := t.encode(args)
 	if err != nil {
 		r.err = fmt.Errorf("pgqueue: arguments of task %s: %w", t.name, err)
 		return
@@ -336,9 +342,8 @@ func (t *TaskType[T]) fill(r *Request, args T, options []EnqueueOption) {
 		TaskName: t.name, Payload: payload, Queue: o.Queue, Priority: optional(o.Priority), MaxAttempts: o.MaxAttempts,
 		Backoff: o.Backoff, MaxBackoff: o.MaxBackoff, Timeout: o.Timeout, Lease: o.Lease, Unique: o.UniquePayload, Latest: o.Latest,
 		byPayload: o.UniquePayload, Delay: o.Delay, DelayAtMost: o.DelayAtMost, ContinueSequence: o.ContinueSequence,
-		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly, problems: t.problems,
+		ExpiresAfter: o.ExpiresAfter, WindowKeyOnly: o.WindowKeyOnly,
 	}
-	r.note(problems...)
 	if o.UniqueWhileActive != nil {
 		if r.ActiveKey = o.UniqueWhileActive(args); r.ActiveKey == "" {
 			*r = Request{err: emptyKey(t.name, "active_key")}

@@ -1,13 +1,16 @@
 package pgqueue
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// WithFairnessKey overrides the type's fairness key. See [Request.FairnessKey].
-func WithFairnessKey(key string) EnqueueOption { return func(r *Request) { r.FairnessKey = key } }
+// WithFairnessKey overrides the type's fairness key. See [Request.FairnessKey]. An empty key has no effect.
+func WithFairnessKey(key string) EnqueueOption {
+	return func(r *Request) { r.FairnessKey = cmp.Or(key, r.FairnessKey) }
+}
 
 // SetFairnessWeight sets the weight of a fairness key, from 1 to 100. Keys take turns, and the weight is the number of a key's tasks that
 // start in each of its turns. key can also be a class such as "tenant:*", which sets the weight of each key with that prefix. The weight

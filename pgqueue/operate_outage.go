@@ -142,8 +142,10 @@ type RunNowResult struct {
 // Dependencies, limits and pauses still apply. It commits in batches, so even if it returns an error, the tasks counted in done
 // have been changed. It is safe to repeat.
 func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions) (done int, err error) {
-	c.warnOfUnit(ctx, "RunNowOptions", &options.Spread)
-	c.warnOfDelayUnit(ctx, "RunNowOptions", options.Delay)
+	if err := checkUnit("Spread", options.Spread); err != nil {
+		return 0, err
+	}
+	c.warnOfDelayUnit(ctx, "", "RunNowOptions", options.Delay)
 	const batchSize = 500
 	if options.Spread < 0 || options.Spread > MaxSpread {
 		return 0, invalidArgument("Spread must be from 0 to 30 days")

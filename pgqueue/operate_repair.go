@@ -88,7 +88,7 @@ type TaskChange struct {
 // It applies to READY tasks. If change sets neither RunAfter nor Delay, it also applies to FAILED, LOST and DISCARDED tasks. All other
 // tasks are skipped, including any that has just started running. If ids is empty, ChangeTasks only validates change.
 func (c *Client) ChangeTasks(ctx context.Context, ids []TaskID, change TaskChange) ([]RepairResult, error) {
-	c.warnOfDelayUnit(ctx, "TaskChange.Delay", value(change.Delay))
+	c.warnOfDelayUnit(ctx, "", "TaskChange.Delay", value(change.Delay))
 	if err := checkText("Queue", change.Queue); err != nil {
 		return nil, err
 	}

@@ -65,8 +65,7 @@ type RouterConfig struct {
 // [Config.Router] of any number of clients, which then share its connections. Calls use the coordinator while their node is
 // unreachable, and if the tables are not distributed.
 type Router struct {
-	nodes   *conn.Router
-	refresh time.Duration // RouterConfig.RefreshInterval
+	nodes *conn.Router
 }
 
 // NewRouter creates a router for a pool that connects to the coordinator. It opens connections on demand.
@@ -77,11 +76,14 @@ func NewRouter(pool *pgxpool.Pool, config RouterConfig) (*Router, error) {
 	if config.RefreshInterval < 0 {
 		return nil, invalidArgument("RefreshInterval is %s, it must not be negative", config.RefreshInterval)
 	}
+	if err := checkUnit("RefreshInterval", config.RefreshInterval); err != nil {
+		return nil, err
+	}
 	nodes, err := conn.NewRouter(pool, cmp.Or(config.RefreshInterval, 5*time.Second), config.ConfigureNode)
 	if err != nil {
 		return nil, err
 	}
-	return &Router{nodes, config.RefreshInterval}, nil
+	return &Router{nodes}, nil
 }
 
 // Close waits for running calls and closes the router's connections. It does not close the pool passed to [NewRouter], which later calls

@@ -26,7 +26,7 @@ func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err er
 // "api:*". Running tasks continue. If the key is already closed, it stays closed until the later of the old and the new end time, except
 // that a delay of 0 reopens it immediately. Handlers can close keys with Snooze and RetryAfter.
 func (c *Client) CloseScope(ctx context.Context, key string, delay time.Duration) error {
-	c.warnOfDelayUnit(ctx, "CloseScope", delay)
+	c.warnOfDelayUnit(ctx, "", "CloseScope", delay)
 	_, err := auditedCall(ctx, c, func(db gen.DB) (struct{}, error) {
 		return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Namespace: &c.namespace})
 	})

@@ -6,13 +6,36 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 // DB is the caller's transaction or connection, such as a pgx.Tx or the result of [SQLTx]. A pool also has its methods, but each call
-// on a pool commits by itself, so the client logs a warning.
+// on a pool would commit by itself, so the methods that take a DB return [ErrInvalidArgument] for one.
 type DB = gen.DB
+
+// checkTx returns an error if tx is a pool.
+func checkTx(tx DB) error {
+	if isPool(tx) {
+		return invalidArgument("a pool was passed in place of a transaction, so no rollback would undo the call: pass the transaction")
+	}
+	return nil
+}
+
+// isPool goes by methods, to recognize the types that embed a pool too, such as those of sqlx and Bun.
+func isPool(db any) bool {
+	switch db := db.(type) {
+	case conn.SQL:
+		return isPool(db.Conn)
+	case interface{ Commit() error }, interface{ Commit(context.Context) error }:
+		return false
+	case interface{ Stat() *pgxpool.Stat }, interface{ Stats() sql.DBStats }, interface{ GetDBConn() (*sql.DB, error) }: // the last is GORM's
+		return true
+	}
+	return false
+}
 
 // SQLConn is implemented by *sql.Tx and by the transactions of libraries built on database/sql: a GORM
 // statement's ConnPool, the Tx of sqlx and ent, and the Tx field of a Bun transaction.
@@ -30,7 +53,8 @@ func SQLTx(tx SQLConn) DB { return conn.SQL{Conn: tx} }
 
 // NewSQLClient is like [NewClient], for an application that uses database/sql with pgx's driver or lib/pq. The client opens no connections
 // of its own, so finding a new primary after a failover is up to the driver. It has every method, but a [Worker], a [Maintainer] and a
-// [Router] need a client from NewClient.
+// [Router] need a client from NewClient. It does not batch concurrent calls, because it cannot tell whether the driver takes a role from
+// the caller's context; see [Config.NoCoalescing].
 func NewSQLClient(ctx context.Context, db *sql.DB, config Config) (*Client, error) {
 	if db == nil {
 		return nil, errors.New("pgqueue: NewSQLClient: the database is nil; make one with sql.Open")

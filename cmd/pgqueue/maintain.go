@@ -38,8 +38,8 @@ that namespace is enough for everything but /metrics.`,
   pgqueue maintain --namespace shop --no-pruning`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if timeout <= 0 {
-				return usagef("--metrics-timeout must be positive")
+			if time.Duration(timeout) < time.Millisecond {
+				return usagef("--metrics-timeout must be at least 1ms")
 			} else if err := checkAddress(address); err != nil {
 				return err
 			}

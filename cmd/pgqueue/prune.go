@@ -109,7 +109,7 @@ func adjustRetention(start time.Time, retention *time.Duration) *time.Duration {
 	if retention == nil {
 		return nil
 	}
-	longer := *retention + time.Since(start)
+	longer := *retention + time.Since(start).Truncate(time.Millisecond) // the client rejects a retention between 0 and 1 ms
 	return &longer
 }
 

@@ -210,7 +210,7 @@ func wantFenced(t *testing.T, db *pgxpool.Pool, lost heldRun) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), progressTimeout)
 	defer cancel()
-	if err := lost.Guard(ctx, db); !errors.Is(err, pgqueue.ErrLeaseLost) {
+	if err := pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return lost.Guard(ctx, tx) }); !errors.Is(err, pgqueue.ErrLeaseLost) {
 		t.Errorf("guard of the lost claim: %v", err)
 	}
 	written, err := gen.Complete(ctx, db, gen.CompleteParams{TaskID: lost.ID, LeaseNumber: lost.LeaseNumber})

@@ -162,8 +162,10 @@ func (s secretWorkflow) enqueueEverywhere() {
 	NoError(t, ErrorOf(s.EnqueueMany(ctx, []pgqueue.Request{r, r}, pgqueue.BatchOptions{})))
 	NoError(t, ErrorOf(s.EnqueueGraph(ctx, pgqueue.Chain(r, r), pgqueue.GraphOptions{})))
 	db := stdlib.OpenDBFromPool(s.pool)
-	s.id(s.EnqueueTx(ctx, pgqueue.SQLTx(db), r))
-	NoError(t, db.Close())
+	tx, err := db.BeginTx(ctx, nil)
+	NoError(t, err)
+	s.id(s.EnqueueTx(ctx, pgqueue.SQLTx(tx), r))
+	NoError(t, errors.Join(tx.Commit(), db.Close()))
 	NoError(t, ErrorOf(s.Schedule(ctx, r.Schedule(pgqueue.ScheduleOptions{Name: "one", Every: time.Hour}))))
 	NoError(t, s.Schedules(ctx, "shop", r.Schedule(pgqueue.ScheduleOptions{Name: "owned", Every: time.Hour})))
 	s.id(s.RunScheduleNow(ctx, "owned"))
@@ -219,7 +221,7 @@ func (s secretWorkflow) refund(ctx context.Context, task *pgqueue.Task[cardCharg
 		var card string
 		s.has(&card, ErrorOf(failure.Step(name, &card)))
 	}
-	return errors.Join(returnCard(ctx, task), task.CompleteTx(ctx, s.pool))
+	return errors.Join(returnCard(ctx, task), pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error { return task.CompleteTx(ctx, tx) }))
 }
 
 func (s secretWorkflow) batch(ctx context.Context, batch *pgqueue.Batch[cardCharge]) error {

@@ -51,3 +51,13 @@ func TestD20_CLISpreadGetsNoWarning(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, p.Stderr.String())
 	}
 }
+
+// The CLI adds the time since its start to the retention, which may be less than 1 ms.
+func TestD20_CLIPrunesWithoutRetention(t *testing.T) {
+	t.Parallel()
+	s, _ := NewCLIEnv(t, CLIBinary(t))
+	p := s.Start(t, "", "prune", "--retention", "0s", "--failed-retention", "0s", "--yes")
+	if code := p.Wait(t); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, p.Stderr.String())
+	}
+}

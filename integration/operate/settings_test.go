@@ -2,7 +2,6 @@ package operate_test
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -58,15 +57,11 @@ func TestSettings_ClientEncoding(t *testing.T) {
 	if key := Value[string](t, conn, "select active_key from pgqueue.task_view"); key != "Zürich" {
 		t.Errorf("the CLI stores the key %q", key)
 	}
-	for encoding, warns := range map[string]bool{"LATIN1": true, "UTF8": false, "UNICODE": false} {
-		var log SyncBuffer
-		pool := e.DB.Pool(t, pgtest.RuntimeParam("client_encoding", encoding))
-		_, err := pgqueue.NewClient(t.Context(), pool, pgqueue.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
-		NoError(t, err)
-		if strings.Contains(log.String(), "add client_encoding=UTF8") != warns {
-			t.Errorf("with %s, NewClient logs %q", encoding, log.String())
-		}
+	for _, encoding := range []string{"UTF8", "UNICODE"} {
+		NoError(t, ErrorOf(pgqueue.NewClient(t.Context(), e.DB.Pool(t, pgtest.RuntimeParam("client_encoding", encoding)), pgqueue.Config{})))
 	}
+	latin := e.DB.Pool(t, pgtest.RuntimeParam("client_encoding", "LATIN1"))
+	WantInvalid(t, ErrorOf(pgqueue.NewClient(t.Context(), latin, pgqueue.Config{})), "add client_encoding=UTF8")
 }
 
 // findingsOf returns the problems that a new session finds for a check.

@@ -4,4 +4,4 @@ package mistake
 import "regexp"
 
 // Warning matches the text of those warnings.
-var Warning = regexp.MustCompile(`it omits|in place of a transaction|below 1 ms|after Run|option is zero`)
+var Warning = regexp.MustCompile(`it omits|below 1 ms|after Run`)

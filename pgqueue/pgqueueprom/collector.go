@@ -44,11 +44,11 @@ func Handler(pool *pgxpool.Pool, config Config) http.Handler {
 }
 
 // NewCollector returns a collector that reads the metrics on one connection of the pool at a time. Concurrent scrapes share a read. The
-// database need not be available yet.
+// database need not be available yet. NewCollector panics if config.Timeout is set and below 1 ms.
 func NewCollector(pool *pgxpool.Pool, config Config) prometheus.Collector {
 	c := &collector{pool: pool, timeout: cmp.Or(config.Timeout, DefaultTimeout), log: cmp.Or(config.Logger, slog.Default())}
 	if c.timeout < time.Millisecond {
-		c.log.Warn("Config.Timeout is below 1 ms, so every scrape fails: give it a unit, such as time.Second", "duration", c.timeout)
+		panic("pgqueueprom: Config.Timeout is below 1 ms, so every scrape would fail: give it a unit, such as time.Second")
 	}
 	return c
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/pgqueue/pgqueue/internal/slow"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -47,6 +49,23 @@ func TestRun(t *testing.T) {
 		}, order{42}, c.options...)
 		if got.Status != c.want || !errors.Is(got.Err, c.err) || string(got.Result) != "42" || string(got.Progress) != `"half"` {
 			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// D20: a handler's test fails for a pool in place of a transaction, as the handler would in a worker.
+func TestRunRejectsAPool(t *testing.T) {
+	t.Parallel()
+	var pool *pgxpool.Pool
+	errs := map[string]error{}
+	RunBatch(t, reminder, func(ctx context.Context, b *pgqueue.Batch[order]) error {
+		errs["Batch.Guard"], errs["Batch.CompleteTx"] = b.Guard(ctx, pool), b.CompleteTx(ctx, pool)
+		errs["Task.Guard"], errs["Task.CompleteTx"] = b.Tasks[0].Guard(ctx, pool), b.Tasks[0].CompleteTx(ctx, pool)
+		return nil
+	}, []order{{1}})
+	for _, method := range []string{"Batch.Guard", "Batch.CompleteTx", "Task.Guard", "Task.CompleteTx"} {
+		if !errors.Is(errs[method], pgqueue.ErrInvalidArgument) {
+			t.Errorf("%s returns %v", method, errs[method])
 		}
 	}
 }

@@ -54,7 +54,7 @@ func main() {
 	ctx, stop := context.WithCancel(context.Background())
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	check(err)
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 	check(err)
 	group, err := client.EnqueueGroup(ctx, addUp.Request(os.Args[1]), importPart.Requests(parts), pgqueue.GroupOptions{NeedsSuccess: true})
 	check(err)

@@ -61,7 +61,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func main() {
 	defer stop()
 	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
 	check(err)
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 	if ctx.Err() != nil {
 		return // stopped while connecting
 	}

@@ -71,7 +71,7 @@ func readmeWorker(ctx context.Context, t *testing.T, pool *pgxpool.Pool) {
 		UniqueWhileActive: func(a SendInvoice) string { return fmt.Sprintf("order:%d", a.OrderID) },
 	})
 
-	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true}) // pool is a *pgxpool.Pool
+	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{}) // pool is a *pgxpool.Pool
 	must(t, err)
 	receipt, err := sendInvoice.Enqueue(ctx, client, SendInvoice{OrderID: 42}) // or EnqueueTx, in your transaction
 	must(t, err)

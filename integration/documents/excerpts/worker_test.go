@@ -55,7 +55,7 @@ func untilSent(ctx context.Context, t *testing.T) (context.Context, func(context
 func TestFirstWorker(t *testing.T) {
 	inDatabase(t, func(ctx context.Context, pool *pgxpool.Pool, _ *pgqueue.Client) error {
 		ctx, send := untilSent(ctx, t)
-		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{StrictKeys: true})
+		client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{})
 		if err != nil {
 			return err
 		}
