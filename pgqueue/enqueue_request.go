@@ -200,6 +200,9 @@ func (r Request) checkNumbers() error {
 		what   string
 		length time.Duration
 	}{{"backoff", r.Backoff}, {"max_backoff", r.MaxBackoff}, {"timeout", r.Timeout}, {"lease", r.Lease}, {"expires_after", r.ExpiresAfter}} {
+		if d.length == 0 {
+			continue
+		}
 		if err := checkUnit(d.what, d.length); err != nil {
 			return err
 		}
