@@ -38,10 +38,10 @@ begin
 end
 $$;
 comment on function pgqueue.declare_schedule is
-'Declares a recurring task, by cron expression or interval, and returns its next run time. It is idempotent, so applications can call it at every startup. Changing task or catch_up does not move the next run.
+'Declares a recurring task, by cron expression or interval, and returns its next run time. It is idempotent, so applications can call it at every startup. Changing task or catch_up does not move the next run. New times apply from the moment of the change, so runs that are already due are still enqueued.
 name: 1 to 200 bytes. task: an enqueue_many item without after, run_after, scheduled_at or expires_at, such as {"task_name": "report", "active_key": "daily"}. With an active key, a run is skipped while the previous task is pending. Each task''s scheduled_at is its run''s scheduled time, and expires_after counts from that time, even if the task is enqueued late.
 cron: an expression such as ''0 9 * * mon-fri''; see pgqueue.next_tick. zone: its time zone, such as Europe/Berlin; default UTC. every: an interval of at least one second, in elapsed time from now, regardless of time zone. Pass either cron or every. An oversized step or a zone without effect raises a WARNING; see pgqueue.cron_warning.
 catch_up: how to handle runs missed because run_schedules() was not called. By default only the latest is enqueued. With an interval, every missed run within it is enqueued. A run counts as missed after one minute.
 owner: the declaring application; see declare_schedules. namespace: default ''default''.
-release: the application''s release number, which must be positive; default none. The call is ignored, with a WARNING, if a higher release has declared or ended the schedule; see declaration_warnings. It then returns the stored next run time or, for an ended schedule, the one it would have had. With a release, a run that is already due survives a change of times.
+release: the application''s release number, which must be positive; default none. The call is ignored, with a WARNING, if a higher release has declared or ended the schedule; see declaration_warnings. It then returns the stored next run time or, for an ended schedule, the one it would have had.
 Errors: 22023 bad argument, PQ009 the schedule belongs to another owner.';
