@@ -109,7 +109,7 @@ func (m migrator) repair(ctx context.Context, s afterStep) error {
 	var position *string
 	for {
 		var next *string
-		err := m.transact(ctx, func(tx pgx.Tx) error {
+		err := m.commit(ctx, func(tx pgx.Tx) error {
 			// This timeout is shorter than the default deadlock_timeout. So if the repair deadlocks with an application's call, the repair
 			// fails and is retried, and the application's call succeeds.
 			if _, err := tx.Exec(ctx, "set local lock_timeout = '500ms'"); err != nil {

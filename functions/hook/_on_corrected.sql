@@ -12,15 +12,18 @@ declare
 begin
 	changes := jsonb '{"resource_costs": null}';
 	costs := coalesce(pgqueue._copied_costs(nullif(p_item -> 'resource_costs', 'null'), p_old, y), '{}');
-	if y.fairness_key is not null and array[p_item ->> 'fairness_key'] = pgqueue._template_keys(y.fairness_key, p_old) then
+	if y.fairness_key is not null and array[p_item ->> 'fairness_key']
+			in (pgqueue._template_keys(y.fairness_key, p_old), pgqueue._template_keys(y.fairness_key, p_old, true)) then
 		changes := changes || jsonb '{"fairness_key": null}';
 	end if;
-	if y.sequence_key is not null and array[p_item ->> 'sequence_key'] = pgqueue._template_keys(y.sequence_key, p_old) then
+	if y.sequence_key is not null and array[p_item ->> 'sequence_key']
+			in (pgqueue._template_keys(y.sequence_key, p_old), pgqueue._template_keys(y.sequence_key, p_old, true)) then
 		changes := changes || jsonb '{"sequence_key": null}';
 	end if;
 	if y.resource_keys is not null then
 		changes := changes || jsonb_build_object('resource_keys', nullif(nullif(p_item -> 'resource_keys', 'null')
-			- array(select k from unnest(y.resource_keys) t cross join lateral unnest(pgqueue._template_keys(t, p_old)) k), '[]'));
+			- array(select k from unnest(y.resource_keys) t
+				cross join lateral unnest(pgqueue._template_keys(t, p_old) || pgqueue._template_keys(t, p_old, true)) k), '[]'));
 	end if;
 end
 $$;

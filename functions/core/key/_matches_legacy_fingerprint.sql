@@ -7,6 +7,7 @@
 --   first tries the order from _legacy_resource_key_order, and then the order stored in the task.
 -- - With a delay of zero in place of none, or the reverse. Up to schema 41, Go and the CLI sent none for zero. They still do where that
 --   would change a fingerprint for nothing: if they pass a window key without LATEST. They cannot see a key that the type declares.
+-- - With the trailing zeros of the numbers in its fairness, sequence and resource keys, which schemas up to 46 kept.
 -- - With its active key in each other spelling (see core/spelling/README.md).
 -- - If the type takes its active key from the payload, with that of each declared or former template or selector, and with none.
 create or replace function pgqueue._matches_legacy_fingerprint(p_namespace text, p_request pgqueue._request, p_fingerprint bytea,
@@ -28,6 +29,19 @@ declare
 begin
 	select t.resource_keys, t.metadata into v_stored, v_metadata from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id;
 	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+	v_given := r;
+	v_given.fairness_key := pgqueue._written_key(array[y.fairness_key], r.fairness_key, r.payload);
+	v_given.sequence_key := pgqueue._written_key(array[y.sequence_key], r.sequence_key, r.payload);
+	if y.resource_keys is not null then
+		v_given.resource_keys := array(
+			select distinct pgqueue._written_key(y.resource_keys, k, r.payload) collate "C" from unnest(r.resource_keys) k order by 1);
+	end if;
+	if v_given.fairness_key <> r.fairness_key or v_given.sequence_key <> r.sequence_key
+			or not v_given.resource_keys <@ r.resource_keys then
+		if pgqueue._matches_legacy_fingerprint(p_namespace, v_given, p_fingerprint, p_task_id) then
+			return true;
+		end if;
+	end if;
 	r.task_name := coalesce(y.key_name, r.task_name);
 	v_fields := coalesce(r.metadata ->> {{ template "trace fields" }}, v_metadata ->> {{ template "trace fields" }});
 	if v_fields is not null then

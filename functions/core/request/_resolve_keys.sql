@@ -28,11 +28,11 @@ begin
 			v_declared := pgqueue._declared_key(r.task_name, 'active_key', y.active_selector, r.payload, r.active_key);
 		else
 			v_declared := pgqueue._template_key(r.task_name, 'active_key', y.active_key_template, r.payload, r.active_key);
-			if v_declared.key <> v_declared.plain then
-				v_hash := pgqueue._lock_key(coalesce(y.key_name, r.task_name), v_declared.plain);
-				perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_hash;
-				v_respell := found;
-			end if;
+		end if;
+		if v_declared.key <> v_declared.plain then
+			v_hash := pgqueue._lock_key(coalesce(y.key_name, r.task_name), v_declared.plain);
+			perform from pgqueue.unique_lock l where l.namespace = p_namespace and l.key = v_hash;
+			v_respell := found;
 		end if;
 		r.active_key := v_declared.key;
 		r.refusal := v_declared.refusal;
@@ -42,11 +42,11 @@ begin
 			v_declared := pgqueue._declared_key(r.task_name, 'window_key', y.window_selector, r.payload, r.window_key);
 		else
 			v_declared := pgqueue._template_key(r.task_name, 'window_key', y.window_key_template, r.payload, r.window_key);
-			if v_declared.key <> v_declared.plain then
-				v_hash := pgqueue._window_key(coalesce(y.key_name, r.task_name), v_declared.plain);
-				perform from pgqueue.unique_window w where w.namespace = p_namespace and w.key = v_hash;
-				v_respell := v_respell or found;
-			end if;
+		end if;
+		if v_declared.key <> v_declared.plain then
+			v_hash := pgqueue._window_key(coalesce(y.key_name, r.task_name), v_declared.plain);
+			perform from pgqueue.unique_window w where w.namespace = p_namespace and w.key = v_hash;
+			v_respell := v_respell or found;
 		end if;
 		r.window_key := v_declared.key;
 		r.refusal := v_declared.refusal;

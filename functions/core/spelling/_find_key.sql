@@ -2,7 +2,7 @@
 -- _search_spellings (TestD16_EveryCallFindsTheKey). p_what: 'active_key' or 'window_key'.
 --
 -- hashes: those of the spellings that are held, with p_key's own first. If none is, it has one: of a spelling that has a row, or of p_key.
--- held: true if the key has several spellings, and one is held. spellings: see _key_spellings; null for a type without templates.
+-- held: true if the key has several spellings, and one is held. spellings: see _key_spellings; null if it can have no other.
 -- key_name: see _key_name. ambiguity: an error receipt if the held spellings stand for different values.
 create or replace function pgqueue._find_key(
 	p_namespace text, p_task_name text, p_what text, p_key text, p_now timestamptz,
@@ -21,7 +21,7 @@ declare
 begin
 	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = p_task_name;
 	key_name := coalesce(y.key_name, p_task_name);
-	if p_key is not null and num_nonnulls(y.active_key_template, y.window_key_template, y.former_keys) > 0 then
+	if p_key is not null and num_nonnulls(y.active_key_template, y.window_key_template, y.former_keys) > 0 or p_key like '%.%0' then
 		spellings := pgqueue._key_spellings(y, p_what, p_key);
 	end if;
 	if spellings[2] is not null then

@@ -1,5 +1,9 @@
+{{- /* The selector of the key p_what in the type p_type, and a pattern for a key that a selector may have taken from a number. */ -}}
+{{- define "selector of key" }}(case when p_what = 'active_key' then p_type.active_selector else p_type.window_selector end){{ end -}}
+{{- define "number" }}'^-?[0-9]+([.][0-9]+)?$'{{ end -}}
+
 -- Returns the texts under which the key that a caller spells p_key may be stored, with p_key first. The others are its escaped spellings,
--- which are longer, and its plain spelling, which is shorter.
+-- which are longer, and its plain spelling or a selector's number without trailing zeros, which are shorter.
 create or replace function pgqueue._key_spellings(p_type pgqueue.task_type, p_what text, p_key text)
 returns text[]
 language plpgsql
@@ -23,6 +27,9 @@ begin
 		end if;
 		v_keys := v_keys || array_remove(array_remove(array_append(v_escaped, v_plain), null), p_key);
 	end loop;
+	if {{ template "selector of key" }} is not null and p_key like '%.%0' and p_key ~ {{ template "number" }} then
+		v_keys := v_keys || rtrim(rtrim(p_key, '0'), '.');
+	end if;
 	return v_keys;
 end
 $$;

@@ -1,5 +1,5 @@
--- Returns the spellings of p_key that the type's templates take from p_payload: the escaped one first, and the plain one last. Returns null
--- if none of them gives that key.
+-- Returns the spellings of p_key that the type's templates or its selector take from p_payload: the request's own first, and the plain one
+-- last. Returns null if none of them gives that key, or if a selector gives it only one spelling.
 create or replace function pgqueue._payload_spellings(p_type pgqueue.task_type, p_what text, p_key text, p_payload jsonb)
 returns text[]
 language plpgsql
@@ -10,6 +10,7 @@ declare
 	v_found record;
 	v_escaped text[];
 	v_plain text;
+	v_selected text[];
 begin
 	foreach v_template in array pgqueue._key_templates(p_type, p_what) loop
 		continue when not starts_with(p_key, pgqueue._key_prefix(v_template));
@@ -19,6 +20,11 @@ begin
 			v_plain := v_found.plain;
 		end if;
 	end loop;
-	return case when v_plain is not null then v_escaped || v_plain end;
+	if v_plain is not null then
+		return v_escaped || v_plain;
+	elsif p_key ~ {{ template "number" }} then
+		v_selected := pgqueue._payload_keys(null, {{ template "selector of key" }}, p_payload);
+	end if;
+	return case when v_selected[2] is not null and p_key = any (v_selected) then v_selected end;
 end
 $$;

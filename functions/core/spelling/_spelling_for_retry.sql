@@ -11,7 +11,8 @@ declare
 	y pgqueue.task_type;
 begin
 	select t.* into y from pgqueue.task_type t
-	where t.namespace = p_namespace and t.name = p_task_name and num_nonnulls(t.active_key_template, t.former_keys) > 0;
+	where t.namespace = p_namespace and t.name = p_task_name
+		and (num_nonnulls(t.active_key_template, t.former_keys) > 0 or t.active_selector is not null and p_key like '%.%0');
 	if found and p_key is not null then
 		select p_key, t.payload into r.active_key, r.payload from pgqueue.task t where t.namespace = p_namespace and t.id = p_task_id;
 		key := pgqueue._spelling_in_use(p_namespace, r, y, 'active_key');

@@ -13,7 +13,8 @@ begin
 		cross join lateral (
 			select c.key
 			union all
-			select t from unnest(p_type.resource_keys) t where c.key = any (pgqueue._template_keys(t, p_payload))
+			select t from unnest(p_type.resource_keys) t
+			where c.key = any (pgqueue._template_keys(t, p_payload) || pgqueue._template_keys(t, p_payload, true))
 		) n (name)
 		where c.value::integer is distinct from pgqueue._type_cost(p_type, c.key, p_payload));
 end

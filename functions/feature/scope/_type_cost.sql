@@ -14,7 +14,9 @@ begin
 	if v_cost is null and y.resource_costs is not null then
 		select y.resource_costs -> t.pattern into v_cost
 		from unnest(y.resource_keys) with ordinality t (pattern, ordinal)
-		where y.resource_costs ? t.pattern and p_key = any (pgqueue._template_keys(t.pattern, p_payload))
+		where y.resource_costs ? t.pattern
+			and (p_key = any (pgqueue._template_keys(t.pattern, p_payload))
+				or p_key = any (pgqueue._template_keys(t.pattern, p_payload, true)))
 		order by t.ordinal
 		limit 1;
 		v_cost := coalesce(v_cost, y.resource_costs -> pgqueue._key_class(p_key));

@@ -36,7 +36,7 @@ begin
 			) t (kind, pattern, stored)
 			cross join lateral pgqueue._template_keys(t.pattern, v_old) o (keys)
 			cross join lateral pgqueue._template_keys(t.pattern, p_payload) n (keys)
-			where t.stored ?| o.keys and not (o.keys @> n.keys and n.keys @> o.keys)
+			where t.stored ?| (o.keys || pgqueue._template_keys(t.pattern, v_old, true)) and not (o.keys @> n.keys and n.keys @> o.keys)
 			union all
 			select 'resource costs'
 			from jsonb_each(p_request -> 'resource_costs') s

@@ -13,7 +13,7 @@ from .timeouts import POOLER_ADVICE, TIMED_OUT, migration_session, without_sessi
 
 CREATE_SCHEMA = "if to_regnamespace('pgqueue') is null then create schema pgqueue; end if;"
 RAISED_EXCEPTION = "P0001"
-NOTES = "select coalesce(current_setting('pgqueue.upgrade_notes', true), '')"
+NOTES = "coalesce(current_setting('pgqueue.upgrade_notes', true), '')"
 
 
 def migrate(connect: Connect, notify: Notify) -> int:
@@ -101,11 +101,14 @@ class Migrator:
 
     def commit(self, *statements: str) -> None:
         """Runs one transaction, and then passes on the notes that it left for the operator."""
-        for note in self._transact(*statements, NOTES).splitlines():
-            self._notify(note.strip())
+        self._transact(*statements, f"select {NOTES}")
 
     def _transact(self, *statements: str) -> Any:
-        return retry_when_blocked(self._session, self._notify, lambda: self._session.transact(*statements))[0]
+        """The last statement selects NOTES as its last column. Returns its first column."""
+        row = retry_when_blocked(self._session, self._notify, lambda: self._session.transact(*statements))
+        for note in row[-1].splitlines():
+            self._notify(note.strip())
+        return row[0]
 
     def _apply(self, start: int) -> None:
         begin, *migrations = plan(start)
@@ -162,6 +165,6 @@ class Migrator:
         timeout = "set local lock_timeout = '500ms'"  # below deadlock_timeout, so the application wins a deadlock
         position = None
         while True:
-            position = self._transact(timeout, f"select {function}({literal(position)}::jsonb)::text")
+            position = self._transact(timeout, f"select p::text, {NOTES} from {function}({literal(position)}::jsonb) p")
             if position is None:
                 return
