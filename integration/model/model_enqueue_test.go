@@ -191,8 +191,10 @@ func (t *task) take(r args) {
 
 // replace overwrites the READY task t with request r, which has on_duplicate LATEST (F2), and updates t's due time (F4).
 func (m *model) replace(t *task, r args) {
+	old := *t
 	t.take(r)
 	m.startOver(t)
+	t.inheritSignals(&old)
 	earliest, latest := t.remainingBackoff()
 	t.due = argOr(r, "run_after", t.due)
 	if r.has("delay") {

@@ -3,6 +3,7 @@ package model_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -274,6 +275,17 @@ func (m *model) startOver(t *task) {
 		t.dueBy(m.now)
 	}
 	t.checkpoint = checkpoint{}
+}
+
+// inheritSignals gives t the signals of old that it lacks, if their payloads are equal (E3).
+func (t *task) inheritSignals(old *task) {
+	if t.payload != old.payload || len(old.sent) == 0 {
+		return
+	}
+	signals := maps.Clone(old.signals)
+	maps.Copy(signals, t.signals)
+	inherited := slices.DeleteFunc(slices.Clone(old.sent), func(name string) bool { return slices.Contains(t.sent, name) })
+	t.signals, t.sent, t.usedSteps = signals, append(inherited, t.sent...), true
 }
 
 func (s *sequential) checkSteps(t *task) {

@@ -124,6 +124,9 @@ func (m *model) advanceFollower(t *task) bool {
 	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict && !t.expiredBy(m.now) || m.seen[t.id].reason("task") == ""):
 		t.follows = nil
 		m.inheritBackoff(t, ahead)
+		if ahead.is(failed, lost, discarded) && !ahead.expiredBy(t.created) {
+			t.inheritSignals(ahead)
+		}
 	default:
 		return false
 	}

@@ -13,6 +13,16 @@ var steps = []Mutation{
 		Tests: "TestE1_E3_",
 	},
 	{
+		Name:  "signal kept for a changed payload",
+		Edits: []Edit{{"_replace_tasks", "pgqueue._comparable(t.payload) = pgqueue._comparable(coalesce(i.payload, 'null'))", "true"}},
+		Tests: "TestE3_E5_",
+	},
+	{
+		Name:  "follower released without its signals",
+		Edits: []Edit{{"_release_followers", "continue when not pgqueue._pass_signals", "perform pgqueue._pass_signals"}},
+		Tests: "TestE3_E5_",
+	},
+	{
 		Name:  "step error shown to clients that did not ask",
 		Edits: []Edit{{"get_checkpoint", " and (s.state <> 'FAILED' or get_checkpoint.errors)", ""}},
 		Tests: "TestE8_",

@@ -38,7 +38,7 @@ begin
 			metadata, resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
 			failure_task_id, earlier_failures, backoff_until,
 			sequence_key, sequence_number,
-			expires_at, expired, replaced_by, requested_at,
+			expires_at, expired, replaced_by, requested_at, signal_generation,
 			lane, lease_id, worker, claimable, counted)
 		values (
 			p_namespace, v_old.id, v_old.name, v_old.queue, v_old.priority, v_old.max_attempts, v_old.run_after, v_old.scheduled_at,
@@ -48,7 +48,7 @@ begin
 			v_old.superseded_by, v_old.large_group, v_old.crash_limit, v_old.fairness_key,
 			v_old.failure_task_id, v_old.earlier_failures, v_old.backoff_until,
 			v_old.sequence_key, v_old.sequence_number,
-			v_old.expires_at, v_old.expired, v_old.replaced_by, v_old.requested_at,
+			v_old.expires_at, v_old.expired, v_old.replaced_by, v_old.requested_at, v_old.signal_generation,
 			pgqueue._lane(v_old.fairness_key, false), coalesce(v_old.lease_id, pgqueue._no_lease()), v_old.worker, false, true);
 	elsif v_task.finished_at is null or v_task.counted then
 		return true;

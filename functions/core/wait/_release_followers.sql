@@ -1,6 +1,7 @@
 -- Ends the wait of the followers of the settled tasks p_task_ids, and returns the queues to notify. A follower is a newer task with the
 -- same active key, which starts only after the older task has settled (see _supersede). Each follower also inherits the older task's retry
--- backoff (see _inherit_backoff). Followers that another transaction has locked are skipped, and maintenance releases them later.
+-- backoff (see _inherit_backoff), and may get its signals (see _pass_signals). A follower is skipped if another transaction has locked it
+-- or is sending it one of those signals, and maintenance releases it later.
 create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
 returns text[]
 language plpgsql
@@ -22,6 +23,7 @@ begin
 			for no key update skip locked
 		) f
 	loop
+		continue when not pgqueue._pass_signals(p_namespace, v_follower.predecessor, v_follower.id);
 		perform pgqueue._inherit_backoff(p_namespace, v_follower.predecessor, v_follower.id);
 		v_woken := v_woken || pgqueue._set_waits(p_namespace, v_follower.id, v_follower.also_waits_for);
 	end loop;

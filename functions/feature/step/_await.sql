@@ -31,7 +31,7 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
-	select coalesce(t.generation, t.id) into v_generation
+	select {{ template "signal generation" "t" }} into v_generation
 	from pgqueue.task_live t
 	where t.namespace = p_namespace and t.id = p_task_id and t.lease_number = p_lease_number and t.status = 'RUNNING'
 	for no key update;

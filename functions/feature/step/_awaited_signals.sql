@@ -4,7 +4,7 @@
 (
 			select s.name, s.number, s.deadline, coalesce(s.signals, array[s.name]) as signals
 			from (
-				select u.id, u.lease_number, coalesce(u.generation, u.id) as generation
+				select u.id, u.lease_number, {{ template "signal generation" "u" }} as generation
 				from pgqueue.task_live u
 				where u.namespace = v_namespace and u.id = {{ . }} and (u.status = 'READY' and u.suspended_in = u.lease_number) is true
 				limit 1

@@ -1,6 +1,6 @@
 -- Deletes the steps and signals of the given tasks. It is called for tasks that were deleted, that are being retried with start_over, or
 -- whose payload was replaced by an enqueue with on_duplicate => 'LATEST'. It also deletes the groups that track these tasks' children, but
--- not the children themselves.
+-- not the children themselves. If the new payload is equal, the signals stay, but their timeouts do not.
 create or replace function pgqueue._delete_steps(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql
@@ -43,6 +43,8 @@ begin
 		select k.row_id
 		from unnest(p_task_ids) i (id)
 		cross join lateral (select o.ctid as row_id from pgqueue.signal o
-			where o.namespace = p_namespace and o.task_id = i.id offset 0) k));
+			where o.namespace = p_namespace and o.task_id = i.id and (o.value is null or o.generation is distinct from
+				(select t.signal_generation from pgqueue.task_live t where t.namespace = p_namespace and t.id = i.id limit 1))
+			offset 0) k));
 end
 $$;

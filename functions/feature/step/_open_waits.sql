@@ -15,7 +15,7 @@ begin
 	for kind, name, deadline, decided, step, v_group_id, v_until in
 		select s.kind, coalesce(array_to_string(s.signals, ' or '), s.name)::text, s.deadline, s.kind = 'SIGNAL' and (
 			select true from pgqueue.signal g
-			where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = coalesce(t.generation, t.id)
+			where g.namespace = p_namespace and g.task_id = p_task_id and g.generation = {{ template "signal generation" "t" }}
 				and g.name = any (coalesce(s.signals, array[s.name]))
 			limit 1) is not null, s.name::text, s.group_id, s.until
 		from pgqueue.task_live t

@@ -1,7 +1,7 @@
 -- Processes and deletes one batch of rows from step_check, which lists the tasks that maintenance must examine. If a listed task is
 -- suspended in a wait for a signal or for child tasks, the function resumes it if that wait is over. This covers a signal or child outcome
--- that arrived while the task was being suspended. If a listed task has been deleted, the function deletes its steps and signals. Running
--- and locked tasks are left for a later call.
+-- that arrived while the task was being suspended. If a listed task has been deleted, the function deletes its steps and signals. If it
+-- has been superseded, its signals are passed on. Running and locked tasks are left for a later call.
 -- A substitute skips deleted tasks, because without a task row to lock, it and the stalled session could process the same task.
 -- p_isolate: see _run_batch.
 create or replace function pgqueue._sweep_steps(p_sweep pgqueue._sweep, p_time_limit interval, p_isolate boolean default false)
@@ -24,14 +24,14 @@ declare
 	v_failed uuid[];
 	v_left uuid[];
 begin
-	select array_agg(k.row_id), array_agg(distinct k.task_id) filter (where k.status = 'READY'),
+	select array_agg(k.row_id), array_agg(distinct k.task_id) filter (where k.status = 'READY' or k.superseded_by is not null),
 		array_agg(distinct k.task_id) filter (where k.status is null), count(*) = 500
 	into v_checks, v_ready, v_deleted, v_full
 	from (
-		select c.ctid as row_id, c.task_id, t.status
+		select c.ctid as row_id, c.task_id, t.status, t.superseded_by
 		from pgqueue.step_check c
 		left join lateral (
-			select o.status
+			select o.status, o.superseded_by
 			from pgqueue.task o
 			where o.namespace = v_namespace and o.id = c.task_id and o.status <> 'RUNNING'
 				and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)

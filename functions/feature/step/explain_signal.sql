@@ -19,7 +19,7 @@ declare
 	v_generation uuid;
 	v_stored jsonb;
 begin
-	select coalesce(t.generation, t.id) into v_generation
+	select {{ template "signal generation" "t" }} into v_generation
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = explain_signal.task_id;
 	if found then

@@ -15,7 +15,9 @@ declare
 	v_generation uuid;
 	v_received text[];
 begin
-	select coalesce(t.generation, t.id) into v_generation from pgqueue.task t where t.namespace = v_namespace and t.id = list_steps.task_id;
+	select {{ template "signal generation" "t" }} into v_generation
+	from pgqueue.task t
+	where t.namespace = v_namespace and t.id = list_steps.task_id;
 	if not found then
 		return;
 	end if;

@@ -44,7 +44,8 @@ begin
 			return row('NOT_FOUND', null, null)::pgqueue.signal_receipt;
 		end if;
 	end if;
-	select t.status, t.lease_number, coalesce(t.generation, t.id) as generation, t.suspended_in = t.lease_number as suspended into v_task
+	select t.status, t.lease_number, {{ template "signal generation" "t" }} as generation, t.suspended_in = t.lease_number as suspended
+	into v_task
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = v_id;
 	if not found then
@@ -96,7 +97,7 @@ begin
 end
 $$;
 comment on function pgqueue.send_signal is
-'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. The first signal of a name wins. Check the returned disposition: only SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for another signal; explain_signal returns the same facts.
+'Sends a named signal to a task, and makes the task due if it is waiting for it; see await_signal and await_any_signal. An early signal is kept, as is one for an unsuccessful task, which may be retried. A LATEST request for the task keeps its signals if the payload is equal, and otherwise drops them. The first signal of a name wins. Check the returned disposition: only SENT stores anything. A NOTICE says if a DUPLICATE has another value, or if the task waits for another signal; explain_signal returns the same facts.
 The signal takes effect on commit. Until then await_signal cannot time out, and other senders of the same signal wait. Workers are not blocked.
 name: 1 to 200 bytes. value: any JSON value up to 1 MiB; default JSON null. A task can have 1000 signals with 16 MiB in total. task_id: the task. task_name, active_key: instead of task_id, the pending task that holds this key. namespace: default ''default''.
 Errors: 22023 bad argument or a limit is exceeded, PQ006 invalid key, PQ009 the key could name two tasks, 40001 above READ COMMITTED if the same signal or its timeout was committed after the snapshot.';

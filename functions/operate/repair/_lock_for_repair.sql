@@ -1,6 +1,5 @@
--- Locks a task and returns its generation. The generation is the ID under which the task's signals are stored, and it changes when an
--- enqueue with on_duplicate LATEST replaces the task's payload. Raises PQ008 if the task does not exist, and PQ009 if its status is not in
--- p_statuses.
+-- Locks a task and returns the generation under which its signals are stored. Raises PQ008 if the task does not exist, and PQ009 if its
+-- status is not in p_statuses.
 --
 -- If the task is READY, the function also updates its row, so that a transaction whose snapshot is too old to see the caller's changes
 -- cannot claim the task.
@@ -15,7 +14,7 @@ declare
 	v_generation uuid;
 begin
 	loop
-		select coalesce(t.generation, t.id) into v_generation
+		select {{ template "signal generation" "t" }} into v_generation
 		from pgqueue.task t
 		where t.namespace = p_namespace and t.id = p_task_id and t.status = any (p_statuses)
 		for no key update;
@@ -31,7 +30,8 @@ begin
 	--
 	-- The update also makes t.generation non-null. That tells _complete_and_delete that the task may have rows to delete in other tables,
 	-- such as signal and task_copy.
-	update pgqueue.task_live t set generation = v_generation where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
+	update pgqueue.task_live t set generation = coalesce(t.generation, t.id)
+	where t.namespace = p_namespace and t.id = p_task_id and t.status = 'READY';
 	return v_generation;
 end
 $$;
