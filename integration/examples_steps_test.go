@@ -101,8 +101,8 @@ func (c *conformanceEnv) orderWorkflow(t *testing.T) {
 	}
 }
 
-// E8: the handler continues after its step "card" has failed. That step runs again only if the handler later returns the step's error or an
-// error of its own. It does not run again if the handler succeeds or fails because of another step. See pay in conformance/steps.go.
+// E8: the handler continues after its step "card" has failed. That step runs again only if the handler later returns the step's error. It
+// does not run again if the handler succeeds, or fails with an error of its own or of another step. See pay in conformance/steps.go.
 func (c *conformanceEnv) failedSteps(t *testing.T) {
 	cases := []struct {
 		payload, outcome string
@@ -110,7 +110,7 @@ func (c *conformanceEnv) failedSteps(t *testing.T) {
 	}{
 		{"handled", "SUCCESSFUL 1 51", 1},
 		{"rethrow", "SUCCESSFUL 1 card", 2},
-		{"own", "SUCCESSFUL 2 card %not paid%", 2},
+		{"own", "FAILED 2 %not paid%do not run again: _card_. %delete-step%", 1},
 		{"later", "FAILED 2 %no courier%", 1},
 		{"quoted", "FAILED 2 shipping: %", 1},
 	}

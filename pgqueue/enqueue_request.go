@@ -291,12 +291,14 @@ type TaskOptions[T any] struct {
 	FairnessKey func(args T) string
 
 	// OnFailure is the type of the failure task, which the database enqueues in the transaction that ends a task as FAILED or
-	// LOST. It must have the same argument type, or json.RawMessage. The failure task gets the same payload and metadata, and no
+	// LOST. A task that a handler has started also gets one if it is discarded, expires or is cancelled, unless a newer task
+	// supersedes it (see Latest).
+	//
+	// The type must have the same argument type, or json.RawMessage. The failure task gets the same payload and metadata, and no
 	// keys. Its handler calls Task.Failure for details. OnFailure takes effect only through Client.Register, which declares both
 	// types. Worker.Run returns an error if that declaration is missing.
 	OnFailure Definition
-	// OnFailureDiscarded also enqueues the OnFailure task when a task is cancelled or discarded, unless it is discarded because a newer
-	// task replaced it (see Latest).
+	// OnFailureDiscarded also enqueues the OnFailure task for a task that is discarded, expires or is cancelled before it has started.
 	OnFailureDiscarded bool
 
 	// SequenceKey returns the key, such as "customer:42", whose tasks run one at a time and in order. It must not be empty. See

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -25,18 +26,20 @@ var errStepEndedTx = errors.New("its function called Commit or Rollback; remove 
 	"together with the step. A retry would repeat any writes that were committed")
 
 // Step returns the stored result of the named step, or runs f and stores its result as JSON. If the result cannot be stored and decoded
-// again, the task is discarded. Even the first run gets the decoded value, which lacks unexported fields. The worker logs a warning if that
-// leaves nothing of a struct.
+// again, the task is discarded. Even the first run gets the decoded value, which lacks unexported fields. If R is a struct with only such
+// fields, or a pointer to or collection of those, f does not run, and the attempt fails with [ErrInvalidArgument].
 //
 // f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every
 // attempt, to the external system. For writes to the queue's database, use [StepTx] or [StepSQL].
 //
 // If f fails, what happens next depends on the handler:
 //   - If the handler returns the error, the next attempt runs f again.
-//   - If the handler continues, for example with a fallback, the error is stored. In later runs, Step returns a copy of it that works with
-//     errors.Is and errors.As. errors.Is compares type and message. errors.As restores the types whose fields are plain data or
-//     wrapped errors.
-//   - If the handler returns an error that does not wrap the error of any step, sleep or wait, all failed steps run again.
+//   - If the handler continues with another step, sleep or wait, for example a fallback, the error is stored. In later runs, Step returns
+//     a copy of it, and f runs again only if the handler returns that error, which may be wrapped or joined.
+//   - If the handler returns another error before any further step, sleep or wait, that counts as returning the step's error.
+//
+// On the copy, errors.Is compares type and message. errors.As restores the types whose fields are wrapped errors or exported plain data.
+// If it cannot restore a type that the original matched, the attempt fails.
 //
 // Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. Steps, sleeps and
 // waits may run concurrently; see [Sleep].
@@ -47,7 +50,7 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 		if failure != nil {
 			return nil, failure, nil
 		}
-		text, err := steps.encodeResult(name, result)
+		text, err := encodeValue("result", result)
 		if err == nil {
 			text, err = steps.store.Save(ctx, name, text)
 		}
@@ -82,7 +85,7 @@ func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.
 				}
 				return nil, failure
 			}
-			return steps.encodeResult(name, result)
+			return encodeValue("result", result)
 		})
 		// database/sql also ends a transaction when its context ends, which is no mistake of f.
 		if (ended || failure == nil && txEnded(err)) && ctx.Err() == nil {
@@ -107,6 +110,9 @@ func step[R any](
 	ctx context.Context, steps *runSteps, kind gen.StepKind, name string, execute func() (_ json.RawMessage, failure, err error),
 ) (result R, err error) {
 	defer func() { steps.recordReturned(err) }()
+	if err := checkResultType(reflect.TypeFor[R]()); err != nil {
+		return result, steps.stop(fmt.Errorf("step %q cannot run: %w", clip([]byte(name)), err))
+	}
 	saved, err := steps.begin(ctx, checkpoint.Wait{Kind: kind, Name: name})
 	if err != nil {
 		return result, err

@@ -14,6 +14,17 @@ const describe = (error) =>
   [error.constructor.name, ...(error.children?.map((child) => child.result ?? child.status) ?? [])].join();
 const child = ({ payload }) => (payload === 'bad' ? Promise.reject(new Error('boom')) : payload);
 
+/** The card fails in the first attempt, which ends after the fallback with the error that toError returns. */
+async function fallback({ steps, attempt }, toError) {
+  try {
+    return await steps.run('card', () => (attempt === 1 ? Promise.reject(new Error('connection reset')) : 'card'));
+  } catch (error) {
+    await steps.run('invoice', () => {});
+    if (attempt === 1) throw toError(error);
+    return 'invoice';
+  }
+}
+
 // Each has a handler, and its result or final status.
 const cases = {
   all: [
@@ -77,6 +88,8 @@ const cases = {
     ],
     [1, null],
   ],
+  wrapped: [(task) => fallback(task, (cause) => new Error('not paid', { cause })), 'card'],
+  sameMessage: [(task) => fallback(task, ({ message }) => new Error(message)), 'invoice'],
   completed: [(task) => task.transaction((db) => task.complete(db, 7)).then(() => globalThis), 7],
   nested: [(task) => task.transaction(() => task.steps.sleep('nap', 1)), 'FAILED'],
   circular: [() => globalThis, 'DISCARDED'],

@@ -15,11 +15,8 @@ type Order struct {
 }
 
 var (
-	refundOrder  = pgqueue.Define("refund_order", pgqueue.TaskOptions[Order]{MaxAttempts: 25})
-	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[Order]{
-		OnFailure:          refundOrder,
-		OnFailureDiscarded: true, // also after Discard, a cancellation or an expiry
-	})
+	refundOrder   = pgqueue.Define("refund_order", pgqueue.TaskOptions[Order]{MaxAttempts: 25})
+	fulfillOrder  = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[Order]{OnFailure: refundOrder})
 	errOutOfStock = errors.New("out of stock")
 )
 

@@ -109,6 +109,7 @@ func (m *model) claim(a args, claimed []row) {
 		same("claimed payload", t.id, r.Payload, t.payload)
 		same("L2 lease number rises", t.id, r.LeaseNumber > t.number, true)
 		t.status, t.attempt, t.number, t.lease = running, t.attempt+1, r.LeaseNumber, arg[string](a, "lease_id")
+		t.hasRun = true
 		for _, key := range t.resources {
 			same("S13 fence rises", t.id, r.Fence > m.limits.fences[key], true)
 			m.limits.starts[key] = append(m.limits.starts[key], m.now)

@@ -20,6 +20,7 @@ type failures struct {
 	cause    *failureCause
 	outdated bool
 	revived  bool
+	hasRun   bool // since the task was created, or since its failure task succeeded
 
 	earlierFailures int
 	// Because of jitter, the delay after the last failure ends at some time between backoff and backoff + backoffSlack. backoff is zero if
@@ -49,7 +50,8 @@ func (m *model) declareOnFailure(a args) {
 func (m *model) enqueueFailureTask(t *task) {
 	rule := m.onFailure[t.name]
 	name := arg[string](rule, "on_failure")
-	if name == "" || t.status == successful || t.supersededBy != nil || t.outdated || t.status == discarded && !arg[bool](rule, "on_failure_discarded") {
+	onDiscard := t.hasRun || arg[bool](rule, "on_failure_discarded")
+	if name == "" || t.status == successful || t.supersededBy != nil || t.outdated || t.status == discarded && !onDiscard {
 		return
 	}
 	i := slices.IndexFunc(m.newLinks, func(l failureLink) bool { return l.FailedID == t.id && m.byID[l.ID] == nil })
@@ -87,6 +89,9 @@ func (m *model) withdrawFailureTask(t *task) {
 	t.revived = true
 	if f := t.failureTask; f != nil {
 		t.failureTask, f.outdated = nil, true
+		if f.deleted || f.status == successful {
+			t.hasRun = false
+		}
 		if !f.deleted {
 			m.withdrawFailureTask(f)
 		}

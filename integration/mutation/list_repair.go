@@ -4,7 +4,7 @@ package mutation
 var repairs = []Mutation{
 	{
 		Name:  "replaced task compensated although it never started",
-		Edits: []Edit{{"_enqueue_failure_tasks", "o.replaced_by is null", "true"}},
+		Edits: []Edit{{"_enqueue_failure_tasks", "t.replaced_by is null", "true"}},
 		Tests: "TestQ41_",
 	},
 	{

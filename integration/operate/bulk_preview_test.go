@@ -54,6 +54,27 @@ func TestQ32_Consequences(t *testing.T) {
 	e.WantDue(t, parent, ids[1], ids[4])
 }
 
+// Q32, H1: without on_failure_discarded, the previews announce a failure task only for the task that has started.
+func TestQ32_FailureTaskOfStartedTask(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	site := e.UI(t, pgqueueui.Options{AllowWrite: true})
+	e.DeclareRefund(t, false)
+	ids := sendItems(t, e, `"task_name": "order"`, `"task_name": "order"`)
+	Exec(t, e.Pool, `select pgqueue.snooze(id, lease_number, '1 hour', $1)
+		from pgqueue.claim(pgqueue.open_lease('w', namespace => $1), namespace => $1)`, e.NS)
+	const want = "1 failure task will be enqueued: refund"
+	for _, action := range []string{"cancel", "discard"} {
+		WantInOutput(t, cli.Run(t, "", action, "--name", "order", "--status", "READY", "--dry-run"), want)
+	}
+	site.Get(t, "/operate?do=discard&id="+ids[0].String()+"&id="+ids[1].String(), http.StatusOK, want)
+	cli.Run(t, "", "cancel", "--name", "order", "--yes")
+	if n := Value[int](t, e.Pool, "select count(failure_task_id) from pgqueue.task where namespace = $1", e.NS); n != 1 {
+		t.Errorf("%d failure tasks, want 1", n)
+	}
+}
+
 // Q32: replacing a member discards its group, which passes its turn to a selected task. That is not another task which starts.
 // A selected task whose copy is refused is one.
 func TestQ32_ReplacedTaskIsNoConsequence(t *testing.T) {

@@ -29,7 +29,7 @@ var copiedState = map[string]string{
 	"Start time":                           "run_after scheduled_at",
 	"Expiry":                               "expires_at",
 	"ID, outcome, attempts, progress and audit entries": `id created_at status attempt lease_number lease_id worker started_at finished_at
-		cancel_requested_at result progress crash_limit earlier_failures backoff_until expired attempt.task_id audit_task.task_id
+		cancel_requested_at result progress has_run crash_limit earlier_failures backoff_until expired attempt.task_id audit_task.task_id
 		lease.suspects lease.stuck_task_ids resource_key.holders resource_state.holders resource_charge.task_id`,
 	"Steps, signals and children":                "generation signal_generation suspended_in step.task_id step.group_id step_check.task_id signal.task_id signal.generation",
 	"Logs of failed attempts":                    "attempt_log.task_id",

@@ -50,8 +50,8 @@ type Store interface {
 	// SaveTx passes f a transaction of db, as conn.TransactSQL does. If db is nil, f gets a pgx.Tx of the store's own pool.
 	SaveTx(ctx context.Context, name string, db *sql.DB, f func(gen.DB) (json.RawMessage, error)) (json.RawMessage, error)
 	SaveError(ctx context.Context, name string, failure json.RawMessage) error
-	// DeleteErrors deletes the stored errors of the named steps, or of all steps if names is nil. If names includes an await_children step,
-	// DeleteErrors also reopens that step: it is WAITING again, so the next call of Wait checks the children again.
+	// DeleteErrors deletes the stored errors of the named steps. If names includes an await_children step, DeleteErrors also reopens that
+	// step: it is WAITING again, so the next call of Wait checks the children again.
 	DeleteErrors(ctx context.Context, names []string) error
 	Wait(ctx context.Context, wait Wait) (gen.SignalWait, error)
 	Spawn(ctx context.Context, name string, items json.RawMessage) ([]gen.Receipt, error)

@@ -107,7 +107,7 @@ func (m *Memory) DeleteErrors(_ context.Context, names []string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.steps, func(name string, step Step) bool {
-		return step.State == gen.StepStateFailed && (names == nil || slices.Contains(names, name))
+		return step.State == gen.StepStateFailed && slices.Contains(names, name)
 	})
 	for _, name := range names {
 		if step := m.steps[name]; step.Kind == gen.StepKindChildWait {

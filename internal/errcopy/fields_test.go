@@ -1,7 +1,11 @@
 package errcopy
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -18,6 +22,45 @@ func TestPlainRejectsReferences(t *testing.T) {
 	} {
 		if got := plain(reflect.TypeOf(c.value), 0); got != c.want {
 			t.Errorf("plain(%T) = %t, want %t", c.value, got, c.want)
+		}
+	}
+}
+
+type (
+	credentials struct{ token string }
+	details     struct{ Status int }
+	apiError    struct {
+		details
+
+		Nested credentials
+		Hidden string `json:"-"`
+		header map[string]string
+		cause  error
+	}
+)
+
+func (*apiError) Error() string   { return "refused" }
+func (e *apiError) Unwrap() error { return e.cause }
+
+func TestCopyHasNoPrivateData(t *testing.T) {
+	for _, c := range []struct {
+		err      *apiError
+		restored bool
+	}{
+		{&apiError{header: map[string]string{"Authorization": "secret"}}, false},
+		{&apiError{Nested: credentials{"secret"}}, false},
+		{&apiError{Hidden: "secret"}, false},
+		{&apiError{cause: errors.New("timeout")}, true},
+	} {
+		c.err.Status = 402
+		text, err := json.Marshal((&Recorder{Err: fmt.Errorf("charge: %w", c.err)}).Copy())
+		if err != nil || strings.Contains(string(text), "secret") {
+			t.Errorf("stored %s, error %v", text, err)
+		}
+		reported := false
+		got, ok := errors.AsType[*apiError](Decode(text, func(string) { reported = true }))
+		if ok != c.restored || reported == ok || ok && got.Status != 402 {
+			t.Errorf("%s: restored as %#v, reported as unrestorable: %t", text, got, reported)
 		}
 	}
 }

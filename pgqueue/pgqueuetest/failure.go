@@ -40,8 +40,6 @@ func NewFailureTask[T, F any](
 	switch declared := failed.declared; {
 	case declared.OnFailure == nil || *declared.OnFailure != taskType.Name():
 		t.Fatalf("pgqueuetest: %s is not the OnFailure of %s", taskType.Name(), failed.next.Name)
-	case last.Status == pgqueue.Discarded && declared.OnFailureDiscarded == nil:
-		t.Fatalf("pgqueuetest: task %s is DISCARDED, which enqueues no failure task without OnFailureDiscarded", failed.next.Name)
 	case last.Status != pgqueue.Failed && last.Status != pgqueue.Lost && last.Status != pgqueue.Discarded:
 		t.Fatalf("pgqueuetest: task %s has no failure task, its status is %q", failed.next.Name, last.Status)
 	}

@@ -23,9 +23,10 @@ func TestFailureTask(t *testing.T) {
 		shipping error
 		end      func(order) pgqueuetest.Outcome
 	}{
-		`FAILED charge "ch_1" shipped false`: {errors.New("out of stock"), order.Run},
-		`LOST charge "" shipped false`:       {nil, func(o order) pgqueuetest.Outcome { return o.Crash("charge") }},
-		`LOST charge "ch_1" shipped true`:    {nil, order.Lose},
+		`FAILED charge "ch_1" shipped false`:    {errors.New("out of stock"), order.Run},
+		`DISCARDED charge "ch_1" shipped false`: {pgqueue.Discard(errors.New("out of stock")), order.Run},
+		`LOST charge "" shipped false`:          {nil, func(o order) pgqueuetest.Outcome { return o.Crash("charge") }},
+		`LOST charge "ch_1" shipped true`:       {nil, order.Lose},
 	} {
 		var key, got string
 		task := pgqueuetest.NewTask(t, fulfillOrder, func(ctx context.Context, task *pgqueue.Task[int]) error {

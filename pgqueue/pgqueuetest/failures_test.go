@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"net"
 	"strings"
 	"sync"
@@ -63,8 +64,8 @@ func (s *script) finish(want string) (o pgqueuetest.Outcome) {
 	return o
 }
 
-// E8: a retry runs a failed step again only if the handler returned that step's error, or returned an error or snooze that came from no
-// step. In every test case, steps a and b fail on their first execution.
+// E8: once its error is stored, a failed step runs again only if the handler returns that error. In every test case, steps a and b fail on
+// their first execution.
 func TestRetryAfterHandledErrors(t *testing.T) {
 	once := []error{errDeclined}
 	for want, handler := range map[string]func(s *script) error{
@@ -75,17 +76,26 @@ func TestRetryAfterHandledErrors(t *testing.T) {
 			}
 			return nil
 		},
-		// The handler returns an error of its own, so all failed steps run again.
-		"SUCCESSFUL in 2: a b c a b": func(s *script) error {
-			if errors.Join(s.step("a"), s.step("b"), s.step("c")) != nil {
-				return errors.New("some uploads failed")
+		// The handler fails after the fallback c, which must not repeat step a.
+		"SUCCESSFUL in 2: a c": func(s *script) error {
+			if s.step("a") != nil && s.step("c") == nil && s.task.Attempt == 1 {
+				return errDeclined
 			}
 			return nil
 		},
-		// A Snooze that the handler itself returns also makes all failed steps run again.
-		"SUCCESSFUL in 1: a c a": func(s *script) error {
+		// Nor must a Snooze of the handler's own.
+		"SUCCESSFUL in 1: a c": func(s *script) error {
+			first := len(s.calls) == 0
+			if s.step("a") != nil && s.step("c") == nil && first {
+				return pgqueue.Snooze(time.Minute)
+			}
+			return nil
+		},
+		"SUCCESSFUL in 2: a b c a b": func(s *script) error { return errors.Join(s.step("a"), s.step("b"), s.step("c")) },
+		// No step depends on the error of step a, so the handler may replace it with its own.
+		"SUCCESSFUL in 2: a a": func(s *script) error {
 			if s.step("a") != nil {
-				return errors.Join(s.step("c"), pgqueue.Snooze(time.Minute))
+				return errors.New("the upload failed")
 			}
 			return nil
 		},
@@ -102,6 +112,28 @@ func TestRetryAfterHandledErrors(t *testing.T) {
 		},
 	} {
 		newScript(t, map[string][]error{"a": once, "b": once}, handler).finish(want)
+	}
+}
+
+// E8: if the handler returns only a summary of its steps' errors, the attempt's error says which steps do not run again.
+func TestErrorNamesStoredSteps(t *testing.T) {
+	names, errs := strings.Fields("a b c d e f g"), map[string][]error{}
+	for _, name := range names {
+		errs[name] = []error{errDeclined}
+	}
+	summary := errors.New("some uploads failed")
+	o := newScript(t, errs, func(s *script) (err error) {
+		for _, name := range append(names, "report") {
+			if s.step(name) != nil {
+				err = summary
+			}
+		}
+		return err
+	}, pgqueue.WithMaxAttempts(2)).finish("FAILED in 2: a b c d e f g report")
+	for _, want := range []string{`"a", "b", "c", "d", "e", 2 more`, "errors.Join", "pgqueue delete-step"} {
+		if !errors.Is(o.Err, summary) || !strings.Contains(o.Err.Error(), want) {
+			t.Errorf("%v, want %s in it", o.Err, want)
+		}
 	}
 }
 
@@ -126,25 +158,86 @@ func TestStoredErrorOnTheLastAttempt(t *testing.T) {
 	}
 }
 
-// If errors.As asks for a type that cannot be restored from a step's stored error, the step runs again, so that the handler gets a real
-// error of that type.
+// E8: if errors.As asks for a type that cannot be restored from a step's stored error, the attempt fails. The step does not run again, and
+// the handler does not take the other branch.
 func TestErrorThatCannotBeRestored(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Addr: &net.TCPAddr{Port: 1}, Err: errDeclined}
-	for want, target := range map[string]func() any{
-		"SUCCESSFUL in 1: a a interface": func() any { return new(net.Error) },
-		"SUCCESSFUL in 1: a a pointer":   func() any { return new(*net.OpError) },
-		"SUCCESSFUL in 1: a other":       func() any { return new(interface{ SQLState() string }) },
+	for _, c := range []struct {
+		err    error
+		target any
+		want   string
+	}{
+		{refused, new(net.Error), "FAILED in 2: a"},
+		{refused, new(*net.OpError), "FAILED in 2: a"},
+		{privateError{token: "secret"}, new(privateError), "FAILED in 2: a"},
+		{privateError{Status: 402}, new(privateError), "SUCCESSFUL in 1: a matched"},
+		{refused, new(interface{ SQLState() string }), "SUCCESSFUL in 1: a other"},
 	} {
-		newScript(t, map[string][]error{"a": {refused, refused}}, func(s *script) error {
+		o := newScript(t, map[string][]error{"a": {c.err}}, func(s *script) error {
 			next := "other"
-			if errors.As(s.step("a"), target()) {
-				next = want[strings.LastIndex(want, " ")+1:]
+			if errors.As(s.step("a"), c.target) {
+				next = "matched"
 			}
 			if err := s.sleep("pause"); err != nil {
 				return err
 			}
 			return s.step(next)
-		}).finish(want)
+		}, pgqueue.WithMaxAttempts(2)).finish(c.want)
+		if o.Status == pgqueue.Failed && !strings.Contains(o.Err.Error(), `step "a" cannot be restored`) {
+			t.Errorf("%T: %v", c.target, o.Err)
+		}
+	}
+}
+
+type privateError struct {
+	Status int
+	token  string
+}
+
+func (privateError) Error() string { return "refused" }
+
+// E11: a step does not run if JSON would keep nothing of its result.
+func TestResultTypeWithoutExportedFields(t *testing.T) {
+	type quote struct{ cents int }
+	type embedder struct{ quote }
+	wantResultType(t, quote{990}, false)
+	wantResultType(t, &embedder{quote{990}}, false)
+	wantResultType(t, map[string][]quote{}, false)
+	wantResultType(t, *big.NewInt(1), false) // only its pointer has MarshalJSON
+	wantResultType(t, big.NewInt(1), true)
+	wantResultType(t, time.Unix(0, 0), true)
+	wantResultType(t, map[string]struct{}{"a": {}}, true)
+	wantResultType(t, struct{ Nested quote }{}, true)
+	wantResultType(t, tree{{}}, true)
+	wantResultType(t, &emptyMessage{sizeCache: 1}, true)
+	wantResultType[any](t, nil, true)
+}
+
+type tree []tree
+
+// emptyMessage imitates google.protobuf.Empty, which many remote calls return.
+type emptyMessage struct{ sizeCache int32 }
+
+func (*emptyMessage) ProtoReflect() {}
+
+func wantResultType[R any](t *testing.T, result R, accepted bool) {
+	t.Helper()
+	want := "FAILED in 1: "
+	if accepted {
+		want = "SUCCESSFUL in 1: a"
+	}
+	o := newScript(t, nil, func(s *script) error {
+		_, err := pgqueue.Step(s.ctx, s.task, "a", func(context.Context, string) (R, error) {
+			s.calls = append(s.calls, "a")
+			return result, nil
+		})
+		if err != nil {
+			return s.step("fallback")
+		}
+		return nil
+	}, pgqueue.WithMaxAttempts(1)).finish(want)
+	if errors.Is(o.Err, pgqueue.ErrInvalidArgument) == accepted {
+		t.Errorf("%T: %v", result, o.Err)
 	}
 }
 

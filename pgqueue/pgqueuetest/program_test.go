@@ -151,11 +151,11 @@ var results = []statement{
 var errDeclined = errors.New("declined")
 
 type statusError struct {
-	code  int
+	Code  int
 	Retry bool
 }
 
-func (e statusError) Error() string { return fmt.Sprint("status ", e.code) }
+func (e statusError) Error() string { return fmt.Sprint("status ", e.Code) }
 
 // throttledError matches errDeclined through its Is method, without wrapping it.
 type throttledError struct{}
@@ -165,7 +165,7 @@ func (throttledError) Is(target error) bool { return errors.Is(errDeclined, targ
 
 var outages = []error{
 	errDeclined, fmt.Errorf("charge: %w", errDeclined), errors.New("bad \x00\xff text"), statusError{503, true}, context.DeadlineExceeded, throttledError{},
-	&fs.PathError{Op: "open", Path: "f", Err: syscall.ENOENT}, errors.Join(statusError{code: 402}, errDeclined), pgqueue.Discard(errDeclined),
+	&fs.PathError{Op: "open", Path: "f", Err: syscall.ENOENT}, errors.Join(statusError{Code: 402}, errDeclined), pgqueue.Discard(errDeclined),
 }
 
 // classify inspects err as a handler might, with errors.Is, errors.AsType and StatusAfter, and returns the results as a string.
@@ -176,7 +176,7 @@ func classify(x *execution, err error) string {
 		path = e.Error()
 	}
 	return fmt.Sprint(errors.Is(err, errDeclined), errors.Is(err, context.DeadlineExceeded), errors.Is(err, fs.ErrNotExist),
-		status.code, status.Retry, path, x.task.StatusAfter(err) == pgqueue.Discarded)
+		status.Code, status.Retry, path, x.task.StatusAfter(err) == pgqueue.Discarded)
 }
 
 // fallback returns a statement whose first step fails with the error outage. The statement then runs a fallback step, followed by the

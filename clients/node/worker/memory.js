@@ -64,8 +64,8 @@ export class MemoryStore {
     save_step_error: ({ name, error }) => this.steps.set(name, { kind: 'STEP', state: 'FAILED', json: error }),
     delete_step_errors: ({ names }) => {
       for (const [name, { kind, state, deadline }] of this.steps) {
-        if (state === 'FAILED' && (names?.includes(name) ?? true)) this.steps.delete(name);
-        if (kind === 'CHILD_WAIT' && names?.includes(name)) this.steps.set(name, { kind, state: 'WAITING', ...state !== 'DONE' && { deadline } });
+        if (state === 'FAILED' && names.includes(name)) this.steps.delete(name);
+        if (kind === 'CHILD_WAIT' && names.includes(name)) this.steps.set(name, { kind, state: 'WAITING', ...state !== 'DONE' && { deadline } });
       }
     },
     sleep: ({ name, duration }) => this.#wait(name, duration, false, { kind: 'SLEEP' }),

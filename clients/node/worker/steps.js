@@ -6,7 +6,7 @@ import { asInterval, asJson, asJsonArray, asStepName, asTexts } from './argument
 import { Children } from './children.js';
 import { leaveIfEncrypted } from './envelope.js';
 import { ErrorClasses } from './error-classes.js';
-import { causes, dump, load, messageOf } from './error-copy.js';
+import { causes, dump, load } from './error-copy.js';
 import { Discard, InvalidArgumentError, isBadValue, isTransient, SignalTimeout, Snooze, sqlstate, Suspended } from './errors.js';
 import { parseJson } from './json.js';
 import { unstorable } from './outcomes.js';
@@ -33,11 +33,12 @@ import { asItem } from './producer.js';
  * @property {string} [json] absent if an earlier run stored it
  * @property {Promise<unknown>} [saved]
  */
-/** @typedef {{error: unknown} | undefined} Ending Any value can be thrown, undefined included. */
+/** @typedef {{error: unknown, note?: string} | undefined} Ending Any value can be thrown, undefined included. */
 
 const MAX_STEPS = 1000; // the database's limit, checked before a step has any effect
 const MAX_CHILDREN_NAME = 175; // bytes, which leaves room for the names of the waits
 const WAIT_KINDS = { sleep: 'SLEEP', await_signal: 'SIGNAL', await_any_signal: 'SIGNAL', await_children: 'CHILD_WAIT' };
+const MAX_LISTED_STEPS = 5;
 const MAX_REFUSALS = 100; // calls after the end of a run, before the handler counts as being in an endless loop
 
 /** @type {AsyncLocalStorage<{steps: Steps, suspended: boolean}[]>} the steps whose functions enclose the current code */
@@ -376,39 +377,32 @@ export class Steps {
     if (!ending && this.#failures.length > seen) ending = { error: this.#failures[seen].error }; // the handler did not await that step
     else if (reaction) ending = undefined;
     this.#halt(new Error('the handler has ended'));
-    if (ending) return { error: this.#host.signal.aborted ? ending.error : await this.#afterError(ending.error) };
+    if (ending) return this.#host.signal.aborted ? ending : this.#afterError(ending.error);
     if (this.#delay === Infinity) return undefined;
     return this.#saveFailures().then(() => ({ error: new Snooze(this.#delay) }), (error) => ({ error }));
   }
 
   /**
-   * Decides which failed steps run again, and returns the error to record.
-   * @param {unknown} error
+   * Decides which failed steps run again, and returns the ending to record.
+   * @param {unknown} error @returns {Promise<Ending>}
    */
   async #afterError(error) {
     const thrown = causes(error);
-    const known = [...this.#failures.map((f) => f.error), ...this.#notices];
-    const wraps = known.some((cause) => thrown.has(cause));
-    const reports = (/** @type {unknown} */ cause) => (wraps ? thrown.has(cause) : quotes(error, cause));
-    // An error of the handler's own, such as "3 of 10 uploads failed", may stand for any failure.
-    const own = !known.some(reports);
-    const waits = this.#failedWaits.filter((wait) => own || reports(wait.error));
+    const reported = this.#failures.filter((f) => thrown.has(f.error));
+    const own = !reported.length && !this.#notices.some((notice) => thrown.has(notice));
+    const waits = this.#failedWaits.filter((wait) => own || thrown.has(wait.error));
     if (waits.length) await this.#deleteErrors(waits.map((wait) => wait.name)); // the next run checks the children again
-    if (own) {
-      if (this.#failures.length || [...this.#saved.values()].some((step) => step?.state === 'FAILED')) await this.#deleteErrors();
-      return error;
-    }
-    const reported = this.#failures.filter((f) => reports(f.error));
+    if (own) return { error, note: keptSteps(this.#failures.filter((f) => f.saved).map((f) => f.name)) };
     const names = reported.filter((f) => f.saved).map((f) => f.name);
     // If no step has failed in this run, the stored error has already cost an attempt or been handled.
     const onlyReplayed = this.#failures.every((f) => !f.json);
     if (names.length && await this.#deleteErrors(names) && onlyReplayed && !(error instanceof Discard || error instanceof Snooze)) {
-      return new Snooze(0);
+      return { error: new Snooze(0) };
     }
-    return reported.findLast((f) => f.error === error)?.original ?? error;
+    return { error: reported.findLast((f) => f.error === error)?.original ?? error };
   }
 
-  /** @param {string[]} [names] all, if omitted */
+  /** @param {string[]} names */
   async #deleteErrors(names) {
     try {
       await this.#host.store.call('delete_step_errors', { names });
@@ -430,10 +424,16 @@ function handled(promise) {
 }
 
 /**
- * Whether error includes the message of cause, as after a template string.
- * @param {unknown} error @param {unknown} cause
+ * Returns the note for an attempt's error that names the steps whose errors stay stored.
+ * @param {string[]} names
  */
-const quotes = (error, cause) => messageOf(cause) !== '' && messageOf(error).includes(messageOf(cause));
+function keptSteps(names) {
+  if (!names.length) return undefined;
+  const listed = names.slice(0, MAX_LISTED_STEPS).map((name) => JSON.stringify(name));
+  if (names.length > MAX_LISTED_STEPS) listed.push(`${names.length - MAX_LISTED_STEPS} more`);
+  return `these failed steps do not run again: ${listed.join(', ')}. `
+    + 'To repeat one, throw its error or pass it as the cause, or use pgqueue delete-step';
+}
 
 /** @param {string} namespace a UUID @param {string} name */
 function uuid5(namespace, name) {

@@ -171,17 +171,17 @@ export class Task {
     // Inspecting the handler's error can run its getters, which may throw.
     if (!this.#completed) ending = await this.steps.finish(ending).catch((error) => ({ error }));
     this.running = false;
-    const outcome = ending ? this.#afterError(ending.error) : this.#success(this.#completed ? undefined : result);
+    const outcome = ending ? this.#afterError(ending) : this.#success(this.#completed ? undefined : result);
     if (outcome?.name === 'fail') this.#log.warn(...describeFailure(this, 'failed', outcome));
     return this.#completed ? undefined : outcome;
   }
 
-  /** @param {unknown} error @returns {Outcome | undefined} */
-  #afterError(error) {
+  /** @param {{error: unknown, note?: string}} ending @returns {Outcome | undefined} */
+  #afterError({ error, note }) {
     const { reason } = this.signal;
     if (error instanceof Snooze) return { name: 'snooze', args: { delay: error.delay } };
     if (reason instanceof Shutdown || reason instanceof LeaseLost) return undefined; // close_lease or reap_lost takes the task back
-    return failure(reason ?? error);
+    return failure(reason ?? error, note);
   }
 
   /** @param {unknown} result @returns {Outcome} */

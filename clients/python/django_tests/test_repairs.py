@@ -30,7 +30,7 @@ def copy(task_id: str, discard: bool = False) -> str:
 def compensated() -> tuple[str, str]:
     """Returns a failed task and its failure task."""
     sql("select pgqueue.declare_task('refund', queue => 'refund', max_attempts => 1)")
-    sql("select pgqueue.declare_task('charge', on_failure => 'refund', on_failure_discarded => true)")
+    sql("select pgqueue.declare_task('charge', on_failure => 'refund')")
     charge = end(enqueue("charge"))
     return charge, sql("select failure_task_id::text from pgqueue.list_failure_links(array[%s::uuid])", charge)
 

@@ -52,6 +52,35 @@ class Workflows:
         self.assertEqual(task.run(), Run("SUCCESSFUL", [1, ["no", 2**70], [1]]))
         self.assertEqual(len(calls), 1)
 
+    def test_a_stored_error_repeats_its_step_only_if_it_is_raised(self):
+        def raise_from(error):
+            raise RuntimeError("not paid") from error
+
+        def same_message(_):
+            raise RuntimeError("connection reset")
+
+        for ending, cards in (raise_from, 2), (same_message, 1):
+            with self.subTest(ending.__name__):
+                calls = []
+
+                def card(_, calls=calls):
+                    calls.append("card")
+                    raise OSError("connection reset")
+
+                def pay(task, ending=ending, card=card):
+                    try:
+                        task.steps.run("card", card)
+                    except OSError as error:
+                        task.steps.run("invoice", str)
+                        ending(error)
+
+                task = self.task(pay, max_attempts=2)
+                self.assertEqual(task.run().status, "READY")
+                last = task.run()
+                self.assertEqual((last.status, len(calls)), ("FAILED", cards))
+                notes = "".join(getattr(last.error, "__notes__", []))
+                self.assertEqual("do not run again: 'card'" in notes, cards == 1)
+
     def raising(self, kind, delay, **options):
         def handler(_):
             raise kind(delay)

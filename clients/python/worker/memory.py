@@ -132,12 +132,12 @@ class MemoryStore:
     def _save_step_error(self, name: str, error: str) -> None:
         self.steps[name] = {"kind": "STEP", "state": "FAILED", "result": loads(error)}
 
-    def _delete_step_errors(self, names: list[str] | None) -> None:
-        for name in list(self.steps) if names is None else names:
+    def _delete_step_errors(self, names: list[str]) -> None:
+        for name in names:
             step = self.steps[name]
             if step["state"] == "FAILED":
                 del self.steps[name]
-            elif names and step["kind"] == "CHILD_WAIT":
+            elif step["kind"] == "CHILD_WAIT":
                 step["state"] = "WAITING"
                 del self._decide[name]
 

@@ -7,6 +7,7 @@ from .error_copy import message_of, storable
 from .errors import Discard, RetryAfter, Snooze
 
 Outcome = tuple[str, dict[str, object]]  # a SQL function and its arguments
+MAX_LISTED_STEPS = 5
 
 
 class UnstorableResult(Discard):
@@ -27,6 +28,20 @@ def encode_result(result: object) -> str | None:
         raise UnstorableResult("the handler", error) from error
 
 
+def note_kept_steps(error: BaseException, names: list[str]) -> None:
+    """Names the steps in the attempt's error, and from Python 3.11 in tracebacks. A reused error keeps one note."""
+    if not names:
+        return
+    listed = [repr(name) for name in names[:MAX_LISTED_STEPS]]
+    if len(names) > MAX_LISTED_STEPS:
+        listed.append(f"{len(names) - MAX_LISTED_STEPS} more")
+    remedy = "To repeat one, raise its error or raise from it, or use pgqueue delete-step"
+    note = f"these failed steps do not run again: {', '.join(listed)}. {remedy}"
+    attributes = vars(error)
+    others = [other for other in attributes.get("__notes__") or [] if other != attributes.get("pgqueue_note")]
+    attributes.update(pgqueue_note=note, __notes__=[*others, note])
+
+
 def outcome(result: str | None, error: BaseException | None) -> Outcome:
     if error is None:
         return "complete", {"result": result}
@@ -36,8 +51,11 @@ def outcome(result: str | None, error: BaseException | None) -> Outcome:
         trace = traceback.format_exception(error)
     except Exception:  # it reads attributes of the error, whose __getattr__ may raise anything
         trace = traceback.format_tb(error.__traceback__)
+    message = message_of(error) or type(error).__name__
+    if note := vars(error).get("pgqueue_note"):
+        message += f" ({note})"
     return "fail", {
-        "error": storable(message_of(error) or type(error).__name__),
+        "error": storable(message),
         "error_type": vars(error).get("pgqueue_error_type", type(error).__name__),
         "error_trace": storable("".join(trace)),
         "discard": isinstance(error, Discard),

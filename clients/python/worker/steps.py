@@ -29,7 +29,7 @@ from .errors import (
 )
 from .key_checks import KeyChecks
 from .notices import relay_once
-from .outcome import UnstorableResult
+from .outcome import UnstorableResult, note_kept_steps
 from .request import Request, as_items
 from .times import Duration, to_seconds
 from .values import loads
@@ -346,18 +346,12 @@ class Steps:
                 return Snooze(min(self._delays.values()))
             if not isinstance(error, Exception) or self._task.reason:
                 return error
-            if not reported and not any(notice is e for notice in self._notices for e in raised):
-                reported = [failure for failure in self._failures if quotes(error, failure.error)]
-                if not reported and not any(quotes(error, notice) for notice in self._notices):
-                    # An error of the handler's own, such as "3 of 10 uploads failed", may stand for any failure.
-                    if self._failures or any(step["state"] == "FAILED" for step in self._saved.values()):
-                        self._delete_errors(None)
-                    if self._failed_waits:
-                        self._delete_errors(list(self._failed_waits))
-                    return error
+            own = not reported and not any(notice is e for notice in self._notices for e in raised)
             # Reopens the waits, so that retrying a child and then the parent repairs both.
-            if waits := [name for name, cause in self._failed_waits.items() if cause in raised or quotes(error, cause)]:
+            if waits := [name for name, cause in self._failed_waits.items() if own or cause in raised]:
                 self._delete_errors(waits)
+            if own and not isinstance(error, Snooze):
+                note_kept_steps(error, [failure.name for failure in self._failures if not failure.unsaved])
             names = [failure.name for failure in reported if not failure.unsaved]
             # If no step has failed in this run, the stored error has already cost an attempt or been handled.
             only_replayed = all(failure.replayed for failure in self._failures)
@@ -365,7 +359,7 @@ class Steps:
                 return Snooze(0)
             return error
 
-    def _delete_errors(self, names: list[str] | None) -> bool:
+    def _delete_errors(self, names: list[str]) -> bool:
         try:
             self._task._call("delete_step_errors", {"names": names})
         except BaseException as error:  # the next run gets the errors again, and deletes them then
@@ -385,9 +379,3 @@ def causes(error: BaseException | None) -> list[BaseException]:
             if isinstance(error, GROUP):
                 pending += error.exceptions
     return found
-
-
-def quotes(error: BaseException, cause: BaseException) -> bool:
-    """Whether error includes the message of cause, as after an f-string."""
-    message = error_copy.message_of(cause)
-    return bool(message) and message in error_copy.message_of(error)

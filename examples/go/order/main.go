@@ -21,7 +21,7 @@ type order struct {
 }
 
 var (
-	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders", OnFailure: refundOrder, OnFailureDiscarded: true})
+	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[order]{Queue: "orders", OnFailure: refundOrder})
 	refundOrder  = pgqueue.Define("refund_order", pgqueue.TaskOptions[order]{Queue: "orders"})
 	packItem     = pgqueue.Define("pack_item", pgqueue.TaskOptions[string]{Queue: "orders"})
 )

@@ -36,7 +36,7 @@ begin
 			namespace, id, name, queue, priority, max_attempts, run_after, scheduled_at, created_at, status, attempt, lease_number,
 			started_at, finished_at, cancel_requested_at, result, progress, waits_for, also_waits_for, lock_key, active_key, payload,
 			metadata, resource_keys, grouped, policy, generation, superseded_by, large_group, crash_limit, fairness_key,
-			failure_task_id, earlier_failures, backoff_until,
+			failure_task_id, has_run, earlier_failures, backoff_until,
 			sequence_key, sequence_number,
 			expires_at, expired, replaced_by, requested_at, signal_generation,
 			lane, lease_id, worker, claimable, counted)
@@ -46,7 +46,7 @@ begin
 			v_old.cancel_requested_at, v_old.result, v_old.progress, v_old.waits_for, v_old.also_waits_for, v_old.lock_key,
 			v_old.active_key, v_old.payload, v_old.metadata, v_old.resource_keys, v_old.grouped, v_old.policy, v_old.generation,
 			v_old.superseded_by, v_old.large_group, v_old.crash_limit, v_old.fairness_key,
-			v_old.failure_task_id, v_old.earlier_failures, v_old.backoff_until,
+			v_old.failure_task_id, v_old.has_run, v_old.earlier_failures, v_old.backoff_until,
 			v_old.sequence_key, v_old.sequence_number,
 			v_old.expires_at, v_old.expired, v_old.replaced_by, v_old.requested_at, v_old.signal_generation,
 			pgqueue._lane(v_old.fairness_key, false), coalesce(v_old.lease_id, pgqueue._no_lease()), v_old.worker, false, true);

@@ -35,7 +35,7 @@ begin
 		limit 1
 	) t;
 	if v_ids is not null then
-		perform pgqueue._hand_back(v_namespace, v_ids, v_now);
+		perform pgqueue._hand_back(v_namespace, v_ids, v_now, p_unstarted => true);
 		-- Notify the tasks' queues unconditionally, because the calling worker may have turned their notifications off (see _set_polling).
 		-- The payload '*' wakes the workers that serve all queues.
 		perform pgqueue._notify(v_namespace, q) from unnest(v_queues || array['*']) q;
@@ -47,6 +47,6 @@ begin
 end
 $$;
 comment on function pgqueue.hand_back is
-'Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it cannot start soon. A task becomes DISCARDED instead if it was cancelled, has expired or has a LATEST follower. Returns the IDs of tasks left unchanged because their lease was lost.
+'Returns running tasks to their old positions in the queue, without using up an attempt. A worker uses it for prefetched tasks that it cannot start soon. The run does not count as a start for on_failure, so use snooze for a task whose handler has had an effect. A task becomes DISCARDED instead if it was cancelled, has expired or has a LATEST follower. Returns the IDs of tasks left unchanged because their lease was lost.
 task_ids, lease_numbers: from claim. namespace: default ''default''. wait: as in complete_many.
 Errors: 22023 the arrays differ in length, 55P03 a task is locked and wait is false.';

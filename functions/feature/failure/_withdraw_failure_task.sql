@@ -63,6 +63,10 @@ begin
 		if v_status = 'READY' then
 			perform pgqueue._notify(p_namespace, q)
 			from pgqueue._end_tasks(p_namespace, array[v_id], '{DISCARDED}', v_now) e, pgqueue._on_ended(p_namespace, e.ended) q;
+		elsif coalesce(v_status, 'SUCCESSFUL') = 'SUCCESSFUL' then
+			-- The earlier runs have been undone, so the task needs another failure task only if it runs again. A failure task that has been
+			-- deleted before the task that failed has normally succeeded, because successes have the shorter retention.
+			update pgqueue.task_live t set has_run = false where t.namespace = p_namespace and t.id = p_task_id;
 		end if;
 		return true;
 	elsif not p_by_operator then

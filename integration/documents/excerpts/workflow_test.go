@@ -39,7 +39,7 @@ func fulfill(ctx context.Context, task *pgqueue.Task[Order]) error {
 
 var (
 	refundOrder  = pgqueue.Define("refund_order", pgqueue.TaskOptions[Order]{MaxAttempts: 25})
-	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[Order]{OnFailure: refundOrder, OnFailureDiscarded: true})
+	fulfillOrder = pgqueue.Define("fulfill_order", pgqueue.TaskOptions[Order]{OnFailure: refundOrder})
 )
 
 func refund(ctx context.Context, task *pgqueue.Task[Order]) error {
