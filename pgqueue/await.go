@@ -22,7 +22,7 @@ import (
 // in order to run. Use [SpawnChildren] instead.
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	warnInHandler(ctx)
-	settled, err := c.awaiter.await(ctx, id)
+	settled, err := c.await(ctx, id)
 	if err != nil {
 		return result, err
 	}
@@ -40,10 +40,11 @@ func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err erro
 // Await waits for a task to finish, whatever its outcome. Use the [Await] function to decode the result.
 //
 // The client polls for all awaited tasks in one query, about 20 times a second, and holds no connection between
-// polls. In a handler it logs a warning, once per task type: use [SpawnChildren] there.
+// polls. Each call polls for itself if the client cannot batch enqueues because of its pool; see [Config.NoCoalescing].
+// In a handler it logs a warning, once per task type: use [SpawnChildren] there.
 func (c *Client) Await(ctx context.Context, id TaskID) (*SettledTask, error) {
 	warnInHandler(ctx)
-	shared, err := c.awaiter.await(ctx, id)
+	shared, err := c.await(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +61,7 @@ func warnInHandler(ctx context.Context) {
 	if r == nil || r.phase.Load() != phaseRunning {
 		return
 	}
-	if _, warned := r.worker.client.awaiter.warned.LoadOrStore(r.Name, true); !warned {
+	if r.worker.client.firstWarning(r.Name, "await", "") {
 		r.worker.log.Warn("Await in a handler holds a slot, so the worker stops if all its handlers wait: use SpawnChildren and AwaitAll",
 			"task", r.ID, "name", r.Name)
 	}
@@ -81,7 +82,17 @@ type awaiter struct {
 	mu      sync.Mutex
 	waiting map[TaskID][]chan awaited
 	running bool
-	warned  sync.Map // task types whose handlers have been warned about calling Await
+}
+
+func newAwaiter(c *Client) *awaiter {
+	return &awaiter{client: c, waiting: make(map[TaskID][]chan awaited)}
+}
+
+func (c *Client) await(ctx context.Context, id TaskID) (*SettledTask, error) {
+	if c.awaiter == nil {
+		return newAwaiter(c).await(ctx, id)
+	}
+	return c.awaiter.await(ctx, id)
 }
 
 func (a *awaiter) await(ctx context.Context, id TaskID) (*SettledTask, error) {

@@ -54,11 +54,16 @@ func emptiedStruct(v reflect.Value, everywhere bool, seen map[reflect.Value]bool
 // marshalsItself reports whether encoding/json would call a method of v. It calls one with a pointer receiver only if v is addressable.
 func marshalsItself(v reflect.Value) bool { return marshalerOf(receiver(v.Type(), v.CanAddr())) != nil }
 
-// hasData reports whether a field of the struct v is set. In a protobuf message, the fields without a tag are bookkeeping.
+// isDataField reports whether a field of the struct type t holds data. In a protobuf message, the fields without a tag are bookkeeping.
+func isDataField(t reflect.Type, field reflect.StructField) bool {
+	_, protobuf := reflect.PointerTo(t).MethodByName("ProtoReflect")
+	return holdsData(field) && (!protobuf || strings.HasPrefix(string(field.Tag), "protobuf"))
+}
+
+// hasData reports whether a field of the struct v is set.
 func hasData(v reflect.Value) bool {
-	_, protobuf := reflect.PointerTo(v.Type()).MethodByName("ProtoReflect")
 	for field, content := range v.Fields() {
-		if holdsData(field) && !content.IsZero() && (!protobuf || strings.HasPrefix(string(field.Tag), "protobuf")) {
+		if isDataField(v.Type(), field) && !content.IsZero() {
 			return true
 		}
 	}

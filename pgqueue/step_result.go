@@ -3,7 +3,6 @@ package pgqueue
 import (
 	"reflect"
 	"slices"
-	"strings"
 )
 
 // checkResultType returns an ErrInvalidArgument if JSON keeps none of the data of a step's result of type t, because t is a struct without
@@ -27,12 +26,9 @@ func checkResultType(t reflect.Type) error {
 	return nil
 }
 
-// hidesAllData reports whether the struct type t holds data, but has no exported field. In a protobuf message, the fields without a tag
-// are bookkeeping.
+// hidesAllData reports whether the struct type t holds data, but has no exported field.
 func hidesAllData(t reflect.Type) bool {
 	fields := reflect.VisibleFields(t)
-	_, protobuf := reflect.PointerTo(t).MethodByName("ProtoReflect")
-	return !slices.ContainsFunc(fields, reflect.StructField.IsExported) && slices.ContainsFunc(fields, func(f reflect.StructField) bool {
-		return holdsData(f) && (!protobuf || strings.HasPrefix(string(f.Tag), "protobuf"))
-	})
+	return !slices.ContainsFunc(fields, reflect.StructField.IsExported) &&
+		slices.ContainsFunc(fields, func(f reflect.StructField) bool { return isDataField(t, f) })
 }
