@@ -1,5 +1,5 @@
 -- Called by _enqueue when it holds the request's keys and is about to insert the task. A subscriber adds a reason for the task to wait.
--- p_follows: the running task that the new one must wait for under LATEST, or null.
+-- p_follows: the running task that the new one must wait for (see _supersede and _take_expired_key), or null.
 -- id, created_at: p_id and p_now, the task's ID and creation time, unless a subscriber has waited for a lock and renewed them.
 -- waits: the reasons, in order.
 create or replace function pgqueue._on_inserting(

@@ -26,6 +26,9 @@ var isolationStates = []struct{ state, meaning string }{
 	{"pending unchanged", "Holder pending and unchanged"},
 	{"pending being written", "Holder pending, with an uncommitted update"},
 	{"pending changed", "Holder claimed after the snapshot"},
+	{"cancelled before", "Running holder cancelled before the snapshot"},
+	{"cancelled after", "Running holder cancelled after the snapshot"},
+	{"cancelled, moved on", "Taken from a cancelled holder after the snapshot"},
 	{"settled before", "Holder finished before the snapshot"},
 	{"settled after", "Holder finished after the snapshot"},
 	{"retried after", "Finished holder retried after the snapshot"},
@@ -65,6 +68,18 @@ var isolationTable = []isolationCell{
 	{"pending changed", ReadCommitted, "REUSED", ""},
 	{"pending changed", RepeatableRead, "race", "holder_changed"},
 	{"pending changed", Serializable, "race", "holder_changed"},
+
+	{"cancelled before", ReadCommitted, "CREATED", ""},
+	{"cancelled before", RepeatableRead, "CREATED", ""},
+	{"cancelled before", Serializable, "CREATED", ""},
+
+	{"cancelled after", ReadCommitted, "CREATED", ""},
+	{"cancelled after", RepeatableRead, "race", "holder_changed"},
+	{"cancelled after", Serializable, "race", "holder_changed"},
+
+	{"cancelled, moved on", ReadCommitted, "REUSED", ""},
+	{"cancelled, moved on", RepeatableRead, "race", "holder_changed"},
+	{"cancelled, moved on", Serializable, "race", "holder_changed"},
 
 	{"settled before", ReadCommitted, "CREATED", ""},
 	{"settled before", RepeatableRead, "CREATED", ""},

@@ -71,6 +71,12 @@ func (s *isolationEnv) claimHolder(db gen.DB) gen.ClaimedTask {
 	return s.Claim(s.t, db, s.Lease(s.t, time.Hour), s.holder)
 }
 
+func (s *isolationEnv) cancelHolder() { s.Cancel(s.t, s.holder) }
+
+func (s *isolationEnv) forceCancelHolder() {
+	Exec(s.t, s.Pool, "select pgqueue.cancel($1::uuid, $2::text, force => true)", s.holder.String(), s.NS)
+}
+
 func (s *isolationEnv) otherEnqueues() {
 	Exec(s.t, s.other, "begin")
 	s.holder = WantCreated(s.t, Enqueue(s.t, s.other, s.request))
@@ -96,6 +102,11 @@ var (
 	staleKey       = steps((*isolationEnv).createHolder, (*isolationEnv).settleHolderLeavingKey)
 )
 
+var (
+	runningHolder   = steps((*isolationEnv).createHolder, func(s *isolationEnv) { s.claimHolder(s.Pool) })
+	cancelledHolder = steps(runningHolder, (*isolationEnv).cancelHolder)
+)
+
 // situations sets up the states of an active key. Variants of one state are named state/variant.
 var situations = map[string]situation{
 	"none":                   {},
@@ -108,7 +119,7 @@ var situations = map[string]situation{
 		s.claimHolder(s.other)
 	}},
 	"pending being written/completed": {
-		before: steps((*isolationEnv).createHolder, func(s *isolationEnv) { s.claimHolder(s.Pool) }),
+		before: runningHolder,
 		after: func(s *isolationEnv) {
 			Exec(s.t, s.other, "begin")
 			Exec(s.t, s.other, "select pgqueue.complete(id, lease_number, namespace => namespace) from pgqueue.task where id = $1::uuid", s.holder.String())
@@ -118,6 +129,21 @@ var situations = map[string]situation{
 		Exec(s.t, s.other, "begin")
 		Exec(s.t, s.other, "delete from pgqueue.task where id = $1::uuid", s.holder.String())
 	}},
+	"pending being written/cancelled": {before: runningHolder, after: func(s *isolationEnv) {
+		Exec(s.t, s.other, "begin")
+		Exec(s.t, s.other, "select pgqueue.cancel($1::uuid, $2::text)", s.holder.String(), s.NS)
+	}},
+
+	"cancelled before": {before: cancelledHolder},
+	"cancelled before/its follower discarded": {before: steps(cancelledHolder, func(s *isolationEnv) {
+		s.Discard(s.t, s.Pool, s.Create(s.t, s.request))
+	})},
+	"cancelled after":                 {before: runningHolder, after: (*isolationEnv).cancelHolder},
+	"cancelled, moved on":             {before: cancelledHolder, after: (*isolationEnv).createHolder},
+	"cancelled, moved on/uncommitted": {before: cancelledHolder, after: (*isolationEnv).otherEnqueues, ends: "commit"},
+	"rolled back/cancelled":           {before: cancelledHolder, after: (*isolationEnv).otherEnqueues, ends: "rollback"},
+	"settled after/cancelled":         {before: cancelledHolder, after: (*isolationEnv).forceCancelHolder},
+
 	"pending changed":      {before: (*isolationEnv).createHolder, after: func(s *isolationEnv) { s.claimHolder(s.Pool) }},
 	"settled before":       {before: finishedHolder},
 	"settled before/stale": {before: staleKey},

@@ -57,6 +57,9 @@ var actions = []action{
 	}},
 	{"operator", 5, func(g *generator) *call { return g.onTask("discard", "task_id", inStatus(ready, failed, lost), args{}) }},
 	{"operator", 4, func(g *generator) *call { return g.onTask("cancel", "task_id", inStatus(ready, running), args{}) }},
+	{"operator", 12, func(g *generator) *call {
+		return g.onTask("cancel", "task_id", func(r *row) bool { return r.Status == running && r.ActiveKey != "" }, args{})
+	}},
 	{"operator", 2, func(g *generator) *call {
 		a := oneOf(g, args{"delay": time.Duration(0)}, args{"delay": time.Minute}, args{"priority": 2})
 		return g.onTask("reschedule", "task_id", inStatus(ready), a)

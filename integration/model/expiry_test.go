@@ -37,8 +37,8 @@ func (g *generator) changeExpiry() *call {
 
 func (t *task) expiredBy(at time.Time) bool { return !t.expiry.At.IsZero() && !t.expiry.At.After(at) }
 
-// mayHoldKey reports whether t can hold an active key: it must be pending and not past its expiry (X3).
-func (m *model) mayHoldKey(t *task) bool { return t.pending() && !t.expiredBy(m.now) }
+// mayHoldKey reports whether t can hold an active key: it must be pending, not cancelled and not past its expiry (X3).
+func (m *model) mayHoldKey(t *task) bool { return t.pending() && !t.cancelled && !t.expiredBy(m.now) }
 
 // setExpiry sets the expiry of a task that request r has created or replaced. t.due must be set first, because expires_after counts from
 // the due time (X4).
@@ -53,10 +53,11 @@ func (m *model) setExpiry(t *task, r args) {
 	m.passKeys()
 }
 
-// followExpired makes the new task t wait for a task with the same active key that is past its expiry but still running (X3).
+// followExpired makes t, which has taken a free key, wait for an expired or cancelled task that is still running with that key (X3).
 func (m *model) followExpired(t *task) {
 	for _, old := range m.where(func(u *task) bool { return t.key != "" && u != t && u.pending() && u.activeKey() == t.activeKey() }) {
-		m.reached.add("key taken from an expired task: " + old.status)
+		m.reached.when(old.cancelled, "key taken from a cancelled task")
+		m.reached.when(!old.cancelled, "key taken from an expired task: "+old.status)
 		if old.status == running && (t.follows == nil || m.seen[t.id].reason("task") == old.id) {
 			t.follows = old
 		}

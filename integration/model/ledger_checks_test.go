@@ -55,7 +55,7 @@ func (l *ledger) checkRows(events []event, before view) {
 			e.ended = l.now
 			continue
 		}
-		if followed := l.entries[r.reason("task")]; followed != nil {
+		if followed := l.entries[r.reason("task")]; followed != nil && e.key.latest {
 			followed.next = e
 		}
 		same("F1 stored payload", e.id, r.Payload, e.payload)
@@ -81,7 +81,10 @@ func (l *ledger) checkRows(events []event, before view) {
 func (l *ledger) checkExclusion(before view) {
 	holders, inUse, started := map[*keyRecord]int{}, map[string]int{}, map[string]bool{}
 	for id, r := range l.view {
-		if key := l.entries[id].key; !key.revived && (r.Status == running || r.Status == ready && !key.latest) {
+		ahead := l.entries[r.reason("task")]
+		followsCancelled := r.Status == ready && ahead != nil && ahead.mayDiscard // X3
+		l.reached.when(followsCancelled, "follower of a cancelled task")
+		if key := l.entries[id].key; !key.revived && (r.Status == running || r.Status == ready && !key.latest && !followsCancelled) {
 			holders[key]++
 			same("A1 F3 tasks with one active key", r.ActiveKey, holders[key], 1)
 		}

@@ -186,7 +186,7 @@ func (t *task) take(r args) {
 	t.maxAttempts, t.timeout = t.attempt+arg[int](r, "max_attempts"), arg[time.Duration](r, "timeout")
 	t.queue, t.priority = argOr(r, "queue", t.queue), argOr(r, "priority", t.priority)
 	t.fairnessKey = argOr(r, "fairness_key", t.fairnessKey)
-	t.continues = r.has("continue_sequence")
+	t.continues, t.latest = r.has("continue_sequence"), r.has("on_duplicate")
 }
 
 // replace overwrites the READY task t with request r, which has on_duplicate LATEST (F2), and updates t's due time (F4).
@@ -206,8 +206,8 @@ func (m *model) replace(t *task, r args) {
 	t.postpone(earliest, latest)
 }
 
-// passKeys frees each active key whose holder has settled, expired or been deleted (A3). If another pending task has the same key, as after
-// a manual retry, that task becomes the holder (L7).
+// passKeys frees each active key whose holder has settled, expired, or been cancelled or deleted (A3, X3). If another pending task has the
+// same key, as after a manual retry, that task becomes the holder (L7).
 func (m *model) passKeys() {
 	for key, holder := range m.holders {
 		if m.mayHoldKey(holder) {
@@ -236,10 +236,11 @@ func (m *model) passKeys() {
 
 // adopt models adopt_pending, which assigns active keys to the pending tasks that were enqueued without one, oldest first (D6).
 func (m *model) adopt() {
-	keyless := m.where(func(t *task) bool { return t.pending() && t.name == adoptedType && t.key == "" })
+	keyless := m.where(func(t *task) bool { return m.mayHoldKey(t) && t.name == adoptedType && t.key == "" })
 	slices.SortFunc(keyless, func(a, b *task) int { return cmp.Compare(a.id, b.id) })
 	for _, t := range keyless {
-		if key := (scoped{t.name, t.payload.K}); m.holders[key] == nil {
+		key := scoped{t.name, t.payload.K}
+		if !slices.ContainsFunc(m.tasks, func(u *task) bool { return u.pending() && u.activeKey() == key }) {
 			t.key, m.holders[key] = key.key, t
 			m.reached.add("adopted task")
 		}

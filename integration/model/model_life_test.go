@@ -25,7 +25,7 @@ func (m *model) requeue(t *task) {
 		m.end(t, discarded)
 	case t.expiredBy(m.now):
 		m.expire(t, "during an attempt")
-	case holder.pending() && holder.follows == t:
+	case holder.pending() && holder.latest && holder.follows == t:
 		m.supersede(t, holder)
 	case m.dueTooLate(t):
 		m.expire(t, "before the next attempt")
@@ -46,6 +46,8 @@ func (m *model) revive(t *task) {
 	}
 	if t.key != "" && m.holders[t.activeKey()] == nil {
 		m.holders[t.activeKey()] = t
+		m.followExpired(t)
+		m.reached.when(t.follows != nil && t.follows.cancelled, "revived task follows a cancelled one")
 	}
 	m.reached.when(t.follows.pending(), "follower revived")
 }

@@ -25,6 +25,7 @@ type task struct {
 	batched                    bool // the task was last claimed as part of a batch
 	succeededLate              bool
 	follows, supersededBy      *task
+	latest                     bool // its payload is from a LATEST request
 	usedSteps                  bool
 	expiry                     expiry
 	group

@@ -112,14 +112,15 @@ func (m *model) propagate() {
 	}), "call while an effect awaits maintenance")
 }
 
-// advanceFollower updates t if it is a follower, that is, a task that waits for an earlier task with its active key (F2). t supersedes the
-// earlier task if that task is READY again, and stops waiting if that task has settled. If t has expired, it no longer holds the key, so
-// the database may leave t waiting until maintenance runs. advanceFollower reports whether anything changed.
+// advanceFollower updates t if it is a follower, that is, a task that waits for an earlier task with its active key (F2). Under LATEST,
+// t supersedes the earlier task if that task is READY again. It stops waiting if that task has settled. If t has expired, it no longer
+// holds the key, so the database may leave t waiting until maintenance runs. advanceFollower reports whether anything changed.
 func (m *model) advanceFollower(t *task) bool {
 	switch ahead := t.follows; {
 	case ahead == nil || !t.pending():
 		return false
-	case ahead.is(ready) && !ahead.expiredBy(m.now) && m.holders[t.activeKey()] == t && (m.maintained || m.seen.status(ahead.id) != ready):
+	case t.latest && ahead.is(ready) && !ahead.expiredBy(m.now) && m.holders[t.activeKey()] == t &&
+		(m.maintained || m.seen.status(ahead.id) != ready):
 		m.supersede(ahead, t)
 	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict && !t.expiredBy(m.now) || m.seen[t.id].reason("task") == ""):
 		t.follows = nil

@@ -56,9 +56,26 @@ func (s *sequential) step() {
 	if s.with("repairs", 15) && *schemaFile == "" {
 		s.useRepairs(level)
 	}
+	if s.with("active", 25) && *schemaFile == "" {
+		s.cancelAndRequestAgain(level)
+	}
 	if audit {
 		s.audit()
 	}
+}
+
+// cancelAndRequestAgain cancels a running task, and enqueues a request with its active key (X3). Random calls seldom do both in time.
+func (s *sequential) cancelAndRequestAgain(level string) {
+	holders := s.model.where(func(t *task) bool {
+		return t.is(running) && !t.cancelled && t.name == plainType && t.key == t.payload.K
+	})
+	if len(holders) == 0 {
+		return
+	}
+	t := oneOf(s.generator, holders...)
+	s.doAt(level, newCall("cancel", args{"task_id": t.id}))
+	r := args{"task_name": plainType, "payload": payload{t.key, 1 + s.random.IntN(999_999)}, "max_attempts": 2, "active_key": t.key}
+	s.doAt(level, &call{"enqueue", args{}, []args{r}})
 }
 
 // supported reports whether the model can predict the result of c. It is false for calls whose result the guarantees do not specify.

@@ -23,6 +23,26 @@ var expiry = []Mutation{
 		Tests: "TestX3_",
 	},
 	{
+		Name:  "cancelled holder takes a request",
+		Edits: []Edit{{"_holder", "else '-infinity' end", "end"}},
+		Tests: "TestX3_",
+	},
+	{
+		Name:  "cancelled holder takes a request of a batch",
+		Edits: []Edit{{"_key_states", "o.expires_at else '-infinity' end", "o.expires_at end"}},
+		Tests: "TestX3_",
+	},
+	{
+		Name:  "retried task beside a cancelled one that is running",
+		Edits: []Edit{{"_reacquire_key", "running := v_expired.running;", ""}},
+		Tests: "TestX3_",
+	},
+	{
+		Name:  "follower supersedes a retried task without LATEST",
+		Edits: []Edit{{"_end_tasks", "and o.requested_at is not null", ""}},
+		Tests: "TestX3_",
+	},
+	{
 		Name:  "expired task that gives up its key and stays due",
 		Edits: []Edit{{"_take_expired_key", "greatest(t.run_after, t.expires_at)", "t.run_after"}},
 		Tests: "TestX3_",

@@ -91,14 +91,14 @@ begin
 		select h.* into v_holder from pgqueue._holder(p_namespace, r.lock_key) h;
 		continue when not found;
 		if v_holder.pending and not p_fixed_snapshot and r.grouped is not true and r.window_hash is null and r.on_duplicate is null
-				and v_holder.expires_at is null then
+				and v_holder.key_expiry is null then
 			return v_holder.receipt; -- an ordinary duplicate, which writes and locks nothing
 		end if;
 		v_id_time := coalesce(v_id_time, pgqueue._now());
 		v_id := coalesce(v_id, r.task_id, pgqueue._new_id(v_id_time));
 		if not v_holder.pending then
 			exit when pgqueue._transfer_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
-		elsif v_holder.expires_at <= pgqueue._now() then
+		elsif v_holder.key_expiry <= pgqueue._now() then
 			v_expired := pgqueue._take_expired_key(p_namespace, r.lock_key, v_holder.task_id, v_id);
 			v_follows := v_expired.running;
 			exit when v_expired.taken;

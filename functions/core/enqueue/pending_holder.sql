@@ -35,6 +35,6 @@ begin
 end
 $$;
 comment on function pgqueue.pending_holder is
-'Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
+'Returns the pending (READY or RUNNING) task that holds an active key, as the receipt a duplicate would get, or no row if the key is free. A task that has expired or was cancelled holds no key, even if it is still running. It takes no row lock, so the result can be stale. To deduplicate, use enqueue_unique.
 active_key: an explicit key, or one derived by unique_key. namespace: default ''default''.
 Errors: PQ009 the key could name two tasks (see declare_task). A read-only transaction gets a warning instead, and the task whose key is stored in exactly this spelling.';

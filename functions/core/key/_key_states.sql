@@ -1,7 +1,7 @@
 -- Reads the state of active keys and window keys under one snapshot. p_lock_keys holds the hashes of the active keys, and the parallel
 -- array p_windows holds those of the window keys. Any element may be null.
 -- Returns one row per array position, in order. Each describes the active key's holder, the window key's entry in unique_window, and that
--- entry's task. A holder that is past its expiry at p_now does not count as pending.
+-- entry's task. A holder that was cancelled, or is past its expiry at p_now, does not count as pending.
 -- A receipt must not mix this state with a later one, so two more facts are read here for the requests that may need them:
 -- - heir_id, if the window key has an entry and the holder is not pending: the first pending task in unique_lock.beside, which inherits the
 --   active key (see _transfer_key).
@@ -30,7 +30,7 @@ left join (
 	) l
 	left join lateral (
 		select o.queue, o.status, o.priority, o.run_after, o.attempt, o.created_at, o.max_attempts, o.policy,
-			o.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(o.expires_at, p_now) as pending
+			o.status in ('READY', 'RUNNING') and not pgqueue._past_expiry({{ template "key expiry" "o" }}, p_now) as pending
 		from pgqueue.task_live o where o.namespace = p_namespace and o.id = l.task_id limit 1
 	) h on true
 ) on true

@@ -1,16 +1,18 @@
--- Reacquires the active key of a task that is being retried. Returns null on success, or else the ID of the pending task that holds the
--- key.
+-- Reacquires the active key of a task that is being retried.
+-- holder_id: null on success, or else the pending task that holds the key.
+-- running: a task that has lost the key but may still be running, which the retried task must wait for (see _take_expired_key).
 --
 -- The caller updates the task only after this call has locked the key's row. So a concurrent enqueue that tries to take over the key waits
 -- for that lock, and then sees that the task is pending again.
-create or replace function pgqueue._reacquire_key(p_namespace text, p_key uuid, p_task_id uuid)
-returns uuid
+create or replace function pgqueue._reacquire_key(p_namespace text, p_key uuid, p_task_id uuid, out holder_id uuid, out running uuid)
+returns record
 language plpgsql
 volatile
 as $$
 declare
 	v_holder uuid;
-	v_expires_at timestamptz;
+	v_key_expiry timestamptz;
+	v_expired record;
 begin
 	loop
 		-- Lock the row with a no-op update, which creates a new row version. A concurrent release_stale at REPEATABLE READ cannot see that
@@ -25,23 +27,23 @@ begin
 			values (p_namespace, p_key, case when pgqueue._require_primary_key('pgqueue.unique_lock') then p_task_id end)
 			on conflict do nothing;
 			if found then
-				return null;
+				return;
 			end if;
 			continue;
 		end if;
-		select t.expires_at into v_expires_at
+		select {{ template "key expiry" "t" }} into v_key_expiry
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_holder and t.status in ('READY', 'RUNNING');
 		if not found then
 			exit when pgqueue._transfer_key(p_namespace, p_key, v_holder, p_task_id);
-		elsif pgqueue._past_expiry(v_expires_at, pgqueue._now()) then
-			-- The holder has expired, so take its key. Its last attempt may still be running. A new task would wait for that attempt to
-			-- end, but a retried task does not, because a manual retry may run alongside other tasks with the same key.
-			exit when (pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id)).taken;
+		elsif pgqueue._past_expiry(v_key_expiry, pgqueue._now()) then
+			v_expired := pgqueue._take_expired_key(p_namespace, p_key, v_holder, p_task_id);
+			running := v_expired.running;
+			exit when v_expired.taken;
 		else
-			return v_holder;
+			holder_id := v_holder;
+			return;
 		end if;
 	end loop;
-	return null;
 end
 $$;

@@ -1,10 +1,11 @@
--- Transfers an active key to p_task_id from a pending holder that is past its expiry, without waiting for maintenance to discard the
--- holder. The function also examines the other pending tasks with this key, which unique_lock.beside lists. If the holder or one of those
--- tasks has not expired, the first such task holds the key instead of p_task_id.
+-- Transfers an active key to p_task_id from a pending holder that has expired, without waiting for the holder to end. Here, a running task
+-- that was cancelled counts as expired (see the template "key expiry"). The function also examines the other pending tasks with this key,
+-- which unique_lock.beside lists. If the holder or one of those tasks has not expired, the first such task holds the key instead of
+-- p_task_id.
 --
 -- taken: true if p_task_id got the key. If it is false, an unexpired task holds the key or the key has changed concurrently, and the caller
 -- must read the key again.
--- running: an expired task with this key whose attempt may still be running, or null. _enqueue makes the new task wait for that task to
+-- running: an expired task with this key whose attempt may still be running, or null. The caller makes p_task_id wait for that task to
 -- end, so that the two do not overlap.
 --
 -- An expired READY task loses the key permanently, so it must not start. But a concurrent claim that read the clock before the expiry could
@@ -36,12 +37,12 @@ begin
 	end if;
 	v_now := pgqueue._now();
 	foreach v_id in array p_holder_id || array_remove(v_beside, p_holder_id) loop
-		select t.status, t.expires_at into v_task
+		select t.status, {{ template "key expiry" "t" }} as key_expiry into v_task
 		from pgqueue.task_live t
 		where t.namespace = p_namespace and t.id = v_id and t.status in ('READY', 'RUNNING');
 		continue when not found;
 		-- The caller saw the holder as expired, but a concurrent enqueue may have extended its expiry since (see _supersede).
-		if not pgqueue._past_expiry(v_task.expires_at, v_now) then
+		if not pgqueue._past_expiry(v_task.key_expiry, v_now) then
 			v_unexpired := v_unexpired || v_id;
 			continue;
 		elsif v_task.status = 'RUNNING' then

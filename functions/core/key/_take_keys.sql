@@ -39,7 +39,8 @@ begin
 	if cardinality(v_taken) is distinct from cardinality(v_ids) then
 		for v_stale in
 			select v_keys[k.ordinal] as key, v_ids[k.ordinal] as id, k.holder_id
-			-- Passing -infinity as the time makes expired holders count as pending, so they keep their keys here. _enqueue handles them.
+			-- Passing -infinity as the time makes expired holders count as pending, so they keep their keys here. A cancelled holder
+			-- keeps its key too, because _transfer_key refuses a running one. _enqueue handles both.
 			from pgqueue._key_states(p_namespace, v_keys, null, '-infinity') k
 			where not k.pending and k.holder_id <> v_ids[k.ordinal]
 		loop

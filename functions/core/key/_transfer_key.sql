@@ -3,14 +3,15 @@ order, b.ordinal, is their rank. Both templates need the variable p_namespace. *
 {{- define "pending tasks of key" -}}
 unnest({{ . }}) with ordinality b (id, ordinal)
 			cross join lateral (
-				select o.status, o.expires_at from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
+				select o.status, o.expires_at, o.cancel_requested_at
+				from pgqueue.task_live o where o.namespace = p_namespace and o.id = b.id limit 1
 			) s
 			where s.status in ('READY', 'RUNNING')
 {{- end }}
 
-{{- /* A query for the first of those tasks that has not expired at p_now. */ -}}
+{{- /* A query for the first of those tasks that was not cancelled, and has not expired at p_now. */ -}}
 {{- define "first pending task of key" -}}
-select b.id from {{ template "pending tasks of key" . }} and not pgqueue._past_expiry(s.expires_at, p_now)
+select b.id from {{ template "pending tasks of key" . }} and not pgqueue._past_expiry({{ template "key expiry" "s" }}, p_now)
 			order by b.ordinal
 			limit 1
 {{- end -}}

@@ -45,7 +45,7 @@ begin
 		cross join lateral pgqueue._template_key(v_type.name, 'active_key', v_type.active_key_template, t.payload, null) m
 		where t.namespace = v_namespace and t.name = v_type.name and t.status in ('READY', 'RUNNING') and t.lock_key is null
 			and (select true from pgqueue.failure_record r where r.namespace = v_namespace and r.task_id = t.id limit 1) is null
-			and not pgqueue._past_expiry(t.expires_at, v_now)
+			and not pgqueue._past_expiry({{ template "key expiry" "t" }}, v_now)
 		order by t.id
 		offset 0
 	) k
@@ -98,13 +98,17 @@ begin
 	delete from pgqueue.unique_lock l
 	where l.namespace = v_namespace and l.key = any (v_lock_keys) and l.task_id = any (v_taken)
 		and not exists (select from pgqueue.task t where t.namespace = v_namespace and t.id = l.task_id and t.lock_key = l.key);
+	-- A task that has expired or was cancelled is not named as the holder, because the caller may discard the others as its duplicates.
 	return query
-	select i.id, i.key, coalesce(h.task_id = i.id, false), nullif(h.task_id, i.id), i.error
+	select i.id, i.key, coalesce(h.task_id = i.id, false), case when not e.ending then nullif(h.task_id, i.id) end,
+		case when e.ending then format('task %s has the key, but has expired or was cancelled: adopt again when it has ended', h.task_id)
+			else i.error end
 	from unnest(v_ids, v_keys, v_lock_keys, v_errors) i (id, key, lock_key, error)
 	left join lateral pgqueue._holder(v_namespace, i.lock_key) h on h.pending
+	cross join lateral (select h.task_id <> i.id and pgqueue._past_expiry(h.key_expiry, v_now) as ending) e
 	where h.task_id is not null and (h.task_id <> i.id or i.id = any (v_taken)) or i.error is not null;
 end
 $$;
 comment on function pgqueue.adopt_pending is
-'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. If the type is declared with LATEST, the task that a later request has to follow gets it: a running one, or else the one that would start last. The others still run, and can run after a newer payload, for example if they fail, or wait in another queue or under another fairness key. To rule that out, discard them and enqueue the current payload. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Failure tasks and tasks that have a key are skipped, so it is safe to repeat. An expired task counts as a holder here until maintenance has discarded it. namespace: default ''default''.
+'Assigns active keys to pending tasks enqueued before their type declared one. If several tasks have the same key, the oldest gets it. If the type is declared with LATEST, the task that a later request has to follow gets it: a running one, or else the one that would start last. The others still run, and can run after a newer payload, for example if they fail, or wait in another queue or under another fairness key. To rule that out, discard them and enqueue the current payload. Returns one row per task, showing that it was adopted, that another task holds its key or that its payload yields no key. Tasks that have a key are skipped, so it is safe to repeat. So are failure tasks, and tasks that have expired or were cancelled. If an expired or cancelled task still has the key, the row has an error: repeat the call when that task has ended. namespace: default ''default''.
 Errors: 22023 the type has no active_key_selector or active_key_template.';

@@ -1,4 +1,4 @@
--- For _wait_edges: the edges from followers to their predecessors under LATEST (see _supersede).
+-- For _wait_edges: the edges from followers to their predecessors (see _supersede and _take_expired_key).
 create or replace function pgqueue._follower_edges(p_namespace text, p_task_ids uuid[], p_backward boolean)
 returns pgqueue.wait_edge[]
 language plpgsql

@@ -1,7 +1,7 @@
 -- Ends the wait of the followers of the settled tasks p_task_ids, and returns the queues to notify. A follower is a newer task with the
--- same active key, which starts only after the older task has settled (see _supersede). Each follower also inherits the older task's retry
--- backoff (see _inherit_backoff), and may get its signals (see _pass_signals). A follower is skipped if another transaction has locked it
--- or is sending it one of those signals, and maintenance releases it later.
+-- same active key, which starts only after the older task has settled (see _supersede and _take_expired_key). Each follower also inherits
+-- the older task's retry backoff (see _inherit_backoff), and may get its signals (see _pass_signals). A follower is skipped if another
+-- transaction has locked it or is sending it one of those signals, and maintenance releases it later.
 create or replace function pgqueue._release_followers(p_namespace text, p_task_ids uuid[])
 returns text[]
 language plpgsql

@@ -5,6 +5,7 @@
 -- handles the cases in which that transaction could not see or lock the follower:
 -- - If the predecessor is settled or deleted, the follower is unblocked.
 -- - If the predecessor is READY again, it is discarded as superseded, provided that the follower holds the active key and has not expired.
+--   Only a LATEST follower does that. One that has taken the key of an expired or cancelled task goes on waiting if that task is retried.
 -- p_isolate: see _run_batch.
 create or replace function pgqueue._sweep_followers(p_sweep pgqueue._sweep, p_time_limit interval, p_isolate boolean default false)
 returns pgqueue._sweep
@@ -27,7 +28,7 @@ begin
 		array_agg(r.id) filter (where r.id is not null)
 	into v_settled, v_ready
 	from (
-		select t.id, t.lock_key, t.expires_at, pgqueue._waited_task(t.waits_for) as predecessor
+		select t.id, t.lock_key, t.expires_at, t.requested_at, pgqueue._waited_task(t.waits_for) as predecessor
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and pgqueue._is_wait(t.waits_for, 'task') and t.status = 'READY'
 		order by t.waits_for
@@ -37,7 +38,7 @@ begin
 		select t.id
 		from pgqueue.task_live t
 		where t.namespace = v_namespace and t.id = f.predecessor and t.status = 'READY' and p.status = 'READY'
-			and not pgqueue._past_expiry(f.expires_at, v_now)
+			and f.requested_at is not null and not pgqueue._past_expiry(f.expires_at, v_now)
 			and f.id = (select l.task_id from pgqueue.unique_lock l where l.namespace = v_namespace and l.key = f.lock_key)
 			and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
 		limit 1

@@ -23,7 +23,8 @@ begin
 		limit 1
 	) l on true
 	left join lateral (
-		select o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') and o.lock_key = r.lock_key as follows
+		select o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') and o.requested_at is not null and o.lock_key = r.lock_key
+			as follows
 		from pgqueue.task_live o
 		where o.namespace = p_namespace and o.id = r.id
 		limit 1
@@ -51,12 +52,12 @@ begin
 				else t.follows and s.status = 'RUNNING' end order by b.ordinal) as yields
 		from unnest(l.ids) with ordinality b (id, ordinal)
 		cross join lateral (
-			select o.status, o.expires_at, {{ template "payload time" "o" }} as requested_at
+			select o.status, {{ template "key expiry" "o" }} as key_expiry, {{ template "payload time" "o" }} as requested_at
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = b.id
 			limit 1
 		) s
-		where s.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(s.expires_at, p_now)
+		where s.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(s.key_expiry, p_now)
 	) h
 	order by r.ordinal;
 end

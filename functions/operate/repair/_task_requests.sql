@@ -24,7 +24,7 @@ begin
 			'on_duplicate', case when t.follows then 'LATEST' end,
 			'origin', jsonb_build_object('id', t.id, 'requested_at', t.payload_time,
 				'discarded_at', case when t.status = 'DISCARDED' and e.halts is not true then t.finished_at end,
-				'latest', case when t.follows or t.requested_at is not null then true end)))
+				'latest', case when t.requested_at is not null then true end)))
 		-- The payload and metadata are added after jsonb_strip_nulls, which would also remove the nulls inside them.
 		|| jsonb_build_object('payload', t.payload)
 		|| case when t.metadata is null then '{}' else jsonb_build_object('metadata', t.metadata) end
@@ -32,7 +32,7 @@ begin
 	cross join lateral (
 		select o.id, o.name, o.queue, o.priority, o.max_attempts, o.status, o.lease_number, o.run_after, o.scheduled_at, o.active_key,
 			o.lock_key, o.resource_keys, o.fairness_key, o.sequence_key, o.policy, o.expires_at, o.payload, o.metadata, o.requested_at,
-			o.finished_at, o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') as follows,
+			o.finished_at, o.status = 'READY' and pgqueue._is_wait(o.waits_for, 'task') and o.requested_at is not null as follows,
 			{{ template "payload time" "o" }} as payload_time
 		from pgqueue.task o
 		where o.namespace = p_namespace and o.id = i.id

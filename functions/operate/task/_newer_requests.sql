@@ -10,12 +10,12 @@ left join lateral (
 		) u
 		cross join lateral unnest(u.ids) with ordinality b (id, ordinal)
 		cross join lateral (
-			select o.status, o.expires_at, {{ template "payload time" "o" }} as payload_time
+			select o.status, {{ template "key expiry" "o" }} as key_expiry, {{ template "payload time" "o" }} as payload_time
 			from pgqueue.task_live o
 			where o.namespace = p_namespace and o.id = b.id
 			limit 1
 		) p
-		where p.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(p.expires_at, p_now)
+		where p.status in ('READY', 'RUNNING') and not pgqueue._past_expiry(p.key_expiry, p_now)
 			and ((p.payload_time, b.id) > (t.payload_time, t.id) or not t.latest and (
 				select y.on_duplicate from pgqueue.task_type y where y.namespace = p_namespace and y.name = t.name limit 1
 			) is distinct from 'LATEST')

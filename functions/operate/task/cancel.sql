@@ -42,6 +42,6 @@ begin
 end
 $$;
 comment on function pgqueue.cancel is
-'Cancels a task and returns its status. A READY task becomes DISCARDED immediately. For a RUNNING task, the worker sees the request at its next heartbeat, and the task becomes DISCARDED without a retry, or SUCCESSFUL if it completes first.
-force: discard a RUNNING task immediately too; default false. Its active key and resource keys are released although the handler may still be running. That handler can no longer pass guard or write an outcome.
+'Cancels a task and returns its status. A READY task becomes DISCARDED immediately. For a RUNNING task, the worker sees the request at its next heartbeat, and the task becomes DISCARDED without a retry, or SUCCESSFUL if it completes first. Its active key is free at once, and a new task with that key starts when this one has ended.
+force: discard a RUNNING task immediately too; default false. Its resource keys are released, and a new task with its active key can start, although the handler may still be running. That handler can no longer pass guard or write an outcome.
 Errors: PQ008 unknown task, PQ009 the task has finished, or force waited 2 seconds for a transaction that has locked it.';
