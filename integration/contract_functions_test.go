@@ -137,6 +137,9 @@ var bodyRules = map[string]string{
 		where f.public and f.provolatile = 'v'
 			and not exists (select from unnest('{PRODUCER,WORKER,READER}'::pgqueue.role_kind[]) k where pgqueue._grant_covers(k, f.name))
 			and f.prosrc !~ format('pgqueue\._audit\(\w+, ''%s''|pgqueue\._grant\(', f.name)
+			and not exists (select from function g -- the body that it shares with rollbacks
+				where g.name in ('_declare_type', '_declare_scope') and f.prosrc ~ format('pgqueue\.%s\(', g.name)
+					and g.prosrc ~ format('pgqueue\._audit\(\w+, ''%s''', f.name))
 			and not (f.name = 'discard_many' and f.prosrc ~ 'pgqueue\._audit\(') -- as cancel or discard, in the entry of its bulk action
 			and f.name not in ('renew_grants', 'distribute') -- they change no task, setting or grant`,
 	"the audit log is append-only, except for pruning": FunctionsSQL + `

@@ -63,7 +63,8 @@ type Request struct {
 	ExpiresAfter time.Duration
 
 	// MaxAttempts defaults to 10. Backoff is the delay before a retry, and doubles for each later one. MaxBackoff limits every such delay,
-	// including the first. They default to 5 s and 1 h. Timeout limits each attempt, and defaults to none.
+	// including the first. Backoff defaults to 5 s, and MaxBackoff to the larger of 1 h and Backoff. Timeout limits each attempt, and
+	// defaults to none.
 	MaxAttempts                  int
 	Backoff, MaxBackoff, Timeout time.Duration
 	// Lease is the minimum time without a heartbeat before this task can be reclaimed from its worker. Defaults to the length of the
@@ -241,7 +242,7 @@ type TaskOptions[T any] struct {
 	// MaxAttempts defaults to 10.
 	MaxAttempts int
 	// Backoff is the delay before a retry, doubles for each later one, and defaults to 5 seconds. MaxBackoff limits every such delay,
-	// including the first, and defaults to 1 hour. A Backoff above it gets a warning.
+	// including the first, and defaults to the larger of 1 hour and Backoff.
 	Backoff, MaxBackoff time.Duration
 	// Timeout limits each attempt by cancelling its context. Defaults to none.
 	Timeout time.Duration

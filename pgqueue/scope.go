@@ -8,16 +8,17 @@ import (
 	"github.com/pgqueue/pgqueue/gen"
 )
 
-// DeclareScope replaces a resource key's concurrency limit and rate limit, with immediate effect on all workers;
-// see pgqueue.declare_scope. Passing no limits removes the declaration. An undeclared key has capacity 1. Passing only
-// one of the two limits removes the other, and logs a warning if the key had it.
+// DeclareScope sets a resource key's concurrency limit, its rate limit or both, with immediate effect on all workers; see
+// pgqueue.declare_scope. It keeps a limit that options omits, unless options.KnownSettings lists it. With a release number, or without any
+// limit, it replaces both. An undeclared key has capacity 1, and a rate raises that default to 1,000. So a first rate without a capacity
+// fails with [ErrInvalidState] if pending tasks may have the key.
 // The client's database role needs the privileges that pgqueue.grant_admin grants.
 func (c *Client) DeclareScope(ctx context.Context, options ScopeOptions) (err error) {
 	if options.Namespace, err = c.ownNamespace(options.Namespace); err != nil {
 		return err
 	}
 	options.Release = cmp.Or(options.Release, c.release)
-	return c.redeclare(ctx, declared{options.Release, "scope", []string{options.Key}}, func(db gen.DB) error {
+	return c.declare(ctx, declared{options.Release, "scope", []string{options.Key}}, func(db gen.DB) error {
 		return gen.DeclareScope(ctx, db, options)
 	})
 }

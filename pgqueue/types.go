@@ -50,8 +50,7 @@ type Receipt struct {
 	// PolicyDrift reports that a window key matched, but the requested policy differs from the task's. For a Replaced task, it
 	// reports that the requested sequence key was not applied.
 	PolicyDrift bool
-	// Warning is empty, unless the request got a key from its type's former template, or its Backoff is above MaxBackoff. The client
-	// logs each such text once.
+	// Warning is empty, unless the request got a key from its type's former template. The client logs each such text once.
 	Warning string
 	// Status and the following fields are zero if a window key matched a task that has been pruned.
 	Status    TaskStatus

@@ -98,6 +98,8 @@ func TestHistoryStoredSettings(t *testing.T) {
 		wantResult(t, conn, queue, "first")
 		wantResult(t, conn, "select row(queue, priority, resource_keys, expires_after) from pgqueue.task_type where name = 'report'",
 			"(first,,{db},01:00:00)")
+		execute(t, conn, "select pgqueue.enqueue('hourly')")
+		wantResult(t, conn, "select policy -> 'max_backoff' from pgqueue.task_view where name = 'hourly'", "3600000")
 
 		wantResult(t, conn, "select disposition from pgqueue.enqueue('fulfill_order', active_key => 'order:42')", "REUSED")
 		wantResult(t, conn, "select l.log from pgqueue.task_view t, pgqueue.list_attempt_logs(t.id) l", `"last line"`)

@@ -94,7 +94,8 @@ test('key templates', async () => {
     ['ACTIVE', null, 'WINDOW'],
   );
   await assert.rejects(enqueue(pool, 'hook', { id: 1 }), { name: 'KeyRequiredError' });
-  await declareTask(pool, 'hook');
+  await assert.rejects(declareTask(pool, 'hook'), { name: 'InvalidStateError' });
+  await declareTask(pool, 'hook', { knownSettings: ['window_key'] });
   assert.equal((await enqueue(pool, 'hook', { id: 1 })).disposition, 'CREATED');
 });
 
@@ -106,7 +107,7 @@ test('a declaration logs the key that it omits, once', async () => {
   for (const name of 'abb') await declareSchedules(pool, 'app', [{ name, every: 3600, task: { taskName: 'omit' } }], { logger });
   assert.deepEqual(
     logger.lines.map(({ message }) => /omits: (.*)\. To keep/.exec(message)[1]),
-    ["active_key_required => 'true'", '["a"]'],
+    ['active_key', '["a"]'],
   );
 });
 

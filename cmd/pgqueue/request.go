@@ -64,7 +64,7 @@ var requestFields = []requestField{
 	{"expires_at", kindTime, func(r *pgqueue.Request) any { return &r.ExpiresAt }, "it must be after the year 1", "start no attempt at or after this time"},
 	{"max_attempts", kindInt, func(r *pgqueue.Request) any { return &r.MaxAttempts }, "it is 0, it must be from 1 to 10000", "1 to 10000 (default 10)"},
 	{"backoff", kindDuration, func(r *pgqueue.Request) any { return &r.Backoff }, "it must be positive", "delay before a retry, doubled for each later one; never more than --max-backoff (default 5s)"},
-	{"max_backoff", kindDuration, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h)"},
+	{"max_backoff", kindDuration, func(r *pgqueue.Request) any { return &r.MaxBackoff }, "it must be positive", "maximum delay between attempts (default 1h, or --backoff if that is longer)"},
 	{"timeout", kindDuration, func(r *pgqueue.Request) any { return &r.Timeout }, "it must be positive", "time limit per attempt (default none)"},
 	{"lease", kindDuration, func(r *pgqueue.Request) any { return &r.Lease }, "it must be positive", ""},
 	{"metadata", kindJSON, func(r *pgqueue.Request) any { return &r.Metadata }, "", "a JSON value to store with the task"},

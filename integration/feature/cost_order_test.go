@@ -134,7 +134,7 @@ func TestS19_CannotRun(t *testing.T) {
 			q.do("reschedule", fmt.Sprintf("'%s', expires_at => '%s'", id, Noon.Add(time.Second).Format(time.RFC3339)))
 		},
 		"its daily rate is used up": func(q costEnv, _ uuid.UUID) {
-			q.rate("tenant", 900, 24*time.Hour)
+			q.do("declare_scope", "'tenant', 1000, 900, '24 hours'")
 			q.starts("default", q.Keyed(q.t, "tenant"))
 			q.clock.Forward(q.t, 2*time.Minute)
 		},

@@ -52,7 +52,7 @@ func TestS20_ReportUsage(t *testing.T) {
 		"only what was charged is refunded": func(_ *testing.T, q costEnv) {
 			q.do("declare_scope", "'llm'")
 			early := q.starts("a", q.add("a", 400))[0]
-			q.rate("llm", 1000, time.Minute)
+			q.do("declare_scope", "'llm', 1000, 1000, '1 minute'")
 			late := q.starts("a", q.add("a", 500))[0]
 			q.report(early, 0, 500)
 			q.rate("llm", 1000, time.Hour)

@@ -202,6 +202,9 @@ func (g *generator) declareScope() *call {
 	}
 	if g.chance(50) {
 		a["rate"], a["per"] = oneOf(g, 1, 2), oneOf(g, time.Second, time.Minute, day)
+		a["capacity"] = argOr(a, "capacity", 1000) // pending tasks could prevent a first rate without one (D23)
+	} else if g.chance(50) {
+		a["known_settings"] = oneOf(g, []string{"capacity"}, []string{"rate"})
 	}
 	return newCall("declare_scope", a)
 }

@@ -31,7 +31,7 @@ func (l limits) change(c *call, now time.Time) {
 		}
 		return
 	}
-	l.declared[key] = c.args
+	l.declared[key] = redeclared(l.declared[key], c.args, "capacity", "rate")
 	for _, affected := range resourceKeys {
 		if key == affected || key == resourceClass {
 			l.changed[affected] = now

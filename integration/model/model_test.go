@@ -1,6 +1,7 @@
 package model_test
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -212,7 +213,8 @@ func (m *model) perform(c *call, a response) {
 	case "set_fairness_weight":
 		m.turns.setWeight(c.args)
 	case "set_retention":
-		m.retention[scoped{arg[string](c.args, "task_name"), arg[string](c.args, "queue")}] = c.args
+		target := scoped{arg[string](c.args, "task_name"), arg[string](c.args, "queue")}
+		m.retention[target] = redeclared(m.retention[target], c.args, "retention", "failed_retention")
 	case "prune", "prune_step", "release_stale":
 	default:
 		if c.enqueues() {
@@ -278,4 +280,19 @@ func idOf(t *task) string {
 		return ""
 	}
 	return t.id
+}
+
+// redeclared returns the arguments that are in effect after a declaration with the given settings (D10).
+func redeclared(stored, passed args, settings ...string) args {
+	removed := arg[[]string](passed, "known_settings")
+	if removed == nil && !slices.ContainsFunc(settings, passed.has) {
+		removed = settings
+	}
+	result := args{}
+	maps.Copy(result, stored)
+	for _, name := range removed {
+		delete(result, name)
+	}
+	maps.Copy(result, passed)
+	return result
 }

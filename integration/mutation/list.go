@@ -466,9 +466,19 @@ var All = append([]Mutation{
 		Tests: "TestD6_F3_",
 	},
 	{
-		Name:  "backoff warning in the server's log",
-		Edits: []Edit{{"_raise_warning", "'a request for '", "''"}},
+		Name:  "explicit max_backoff of an hour that is taken for the default",
+		Edits: []Edit{{"_policy", "then -1 else", "then 3600000 else"}},
 		Tests: "TestD21_",
+	},
+	{
+		Name:  "rollback that checks for the keys of other programs",
+		Edits: []Edit{{"_declare_type", "if not p_replay then", "if true then"}},
+		Tests: "TestD9_Rollback",
+	},
+	{
+		Name:  "rollback that checks a first rate",
+		Edits: []Edit{{"_declare_scope", " and not p_replay", ""}},
+		Tests: "TestD23_",
 	},
 	{
 		Name:  "follower that does not wait",

@@ -29,14 +29,19 @@ func TestF4_CLIZeroDelayMakesDue(t *testing.T) {
 	}
 }
 
-func TestD19_CLIWarnsOfAnOmittedLimit(t *testing.T) {
+func TestD10_CLIKeepsAnOmittedLimit(t *testing.T) {
 	t.Parallel()
-	s, _ := NewCLIEnv(t, CLIBinary(t))
-	s.Run(t, "", "scopes", "k", "--capacity", "10")
-	for _, want := range []bool{true, false} {
-		p := s.Start(t, "", "scopes", "k", "--rate", "5", "--per", "1m")
-		if code := p.Wait(t); code != 0 || strings.Contains(p.Stderr.String(), "capacity => 10. To keep both") != want {
-			t.Errorf("exit code %d, want a warning: %v:\n%s", code, want, p.Stderr.String())
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	e.Keyed(t, "k")
+	s.Fails(t, 1, "", "Set a capacity too", "scopes", "k", "--rate", "5", "--per", "1m")
+	s.Fails(t, 2, "", "it must be capacity, rate or both", "scopes", "k", "--forget=")
+	for _, step := range []struct{ flags, want string }{
+		{"--capacity 10", "10/"}, {"--rate 5 --per 1m", "10/5"}, {"--capacity 2", "2/5"}, {"--forget=rate", "2/"},
+		{"--rate 5 --per 1m", "2/5"}, {"--forget=capacity", "/5"}, {"--capacity 2", "2/5"}, {"--forget", "/"},
+	} {
+		s.Run(t, "", strings.Fields("scopes k "+step.flags)...)
+		if got := Value[string](t, e.Pool, "select format('%s/%s', capacity, rate) from pgqueue.get_scope('k', $1)", e.NS); got != step.want {
+			t.Fatalf("after %s, the limits are %s, want %s", step.flags, got, step.want)
 		}
 	}
 }

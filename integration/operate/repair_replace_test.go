@@ -36,7 +36,7 @@ func (q repairEnv) replaceAfterPreview(t *testing.T, id uuid.UUID, joinGroups bo
 func (q repairEnv) declareRefund(t *testing.T, discarded bool) {
 	t.Helper()
 	q.DeclareRefund(t, discarded)
-	q.Declare(t, gen.DeclareTaskParams{TaskName: "refund"})
+	q.Declare(t, gen.DeclareTaskParams{TaskName: "refund", KnownSettings: []string{"queue", "max_attempts"}})
 }
 
 func TestQ41_Replacement(t *testing.T) {

@@ -60,7 +60,7 @@ func TestTaskShowsIgnoredCosts(t *testing.T) {
 	Exec(t, e.Pool, `select pgqueue.declare_task('a', resource_keys => '{llm:1,free}', resource_costs => '{"llm:*": 400}')`)
 	id := Value[string](t, e.Pool, "select task_id::text from pgqueue.enqueue('a')")
 	wantShown(t, cli, e, id, []string{"The cost of 400 is ignored while llm:1 has no rate."}, "free has no rate")
-	Exec(t, e.Pool, "select pgqueue.declare_scope('llm:*', rate => 1000, per => '1 min')")
+	Exec(t, e.Pool, "select pgqueue.declare_scope('llm:*', capacity => 1, rate => 1000, per => '1 min')")
 	wantShown(t, cli, e, id, []string{"400"}, "has no rate")
 }
 

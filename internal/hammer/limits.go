@@ -101,7 +101,8 @@ func (l *limits) stress(ctx context.Context) error {
 		}
 	}
 	per, limit := ratePer, rate
-	if err := gen.DeclareScope(ctx, l.pool, gen.DeclareScopeParams{Key: rateKey, Rate: &limit, Per: &per, Namespace: &l.namespace}); err != nil {
+	rated := gen.DeclareScopeParams{Key: rateKey, Capacity: new(1000), Rate: &limit, Per: &per, Namespace: &l.namespace}
+	if err := gen.DeclareScope(ctx, l.pool, rated); err != nil {
 		return err
 	}
 	l.scopes[rateKey] = scope{capacity: 1000}

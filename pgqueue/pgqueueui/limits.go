@@ -101,7 +101,10 @@ func (s *Handler) saveLimits(r *http.Request, key string) (done string, err erro
 	} else if per == nil {
 		return "", userError{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
 	}
-	removed, changed, err := limits.Replace(r.Context(), s.client, pgqueue.ScopeOptions{Key: key, Capacity: capacity, Rate: rate, Per: per})
+	removed, changed, err := limits.Set(r.Context(), s.client, pgqueue.ScopeOptions{
+		Key: key, Capacity: capacity, Rate: rate, Per: per,
+		KnownSettings: []string{limits.Capacity, limits.Rate}, // the form shows both, so an empty field removes its limit
+	})
 	done = "The limits were saved."
 	if !changed {
 		done = "The action had no effect: the key had these limits already."

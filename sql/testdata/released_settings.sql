@@ -23,3 +23,5 @@ select pgqueue.fail(id, lease_number, 'broken', log => '"last line"') from pgque
 select pgqueue.enqueue('secret', queue => 'codec', payload => jsonb_build_object(
 	'$pgqueue', 'v1:' || left(encode(sha256('k1:ab'), 'hex'), 16), 'key', 'k1', 'digest', 'ab', 'data', 'AA=='));
 select pgqueue.open_lease('with key', '1 hour', codec_keys => '{k1}');
+
+select pgqueue.declare_task('hourly', queue => 'hourly', backoff => '1 day', max_backoff => '1 hour');

@@ -338,6 +338,8 @@ export interface TaskSettings extends Pick<TaskOptions, 'queue' | 'priority' | '
   onFailure?: TaskName;
   onFailureDiscarded?: boolean;
   maxPayloadBytes?: number;
+  /** The settings to remove if they are omitted, by their SQL names, as in ['active_key']. The default is all of them. */
+  knownSettings?: readonly string[];
 }
 
 /** It needs either cron or every. */
@@ -356,7 +358,10 @@ export interface DeclareOptions extends CheckOptions {
   namespace?: string;
 }
 
-/** Replaces a type's declaration. Logs and returns the reasons if the database ignores it. */
+/**
+ * Replaces a type's declaration. Logs and returns the reasons if the database ignores it. It throws InvalidStateError instead of removing a
+ * key that other programs may rely on. To remove one, list only that key in knownSettings.
+ */
 export function declareTask(db: Queryable, taskName: TaskName, settings?: TaskSettings, options?: DeclareOptions): Promise<string[]>;
 /** Replaces all schedules of an owner. Logs and returns the reasons if the database ignores them. */
 export function declareSchedules(db: Queryable, owner: string, schedules: readonly Schedule[], options?: DeclareOptions): Promise<string[]>;

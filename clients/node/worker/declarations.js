@@ -7,7 +7,7 @@ import { call } from './queryable.js';
 /** @import { DeclareOptions, Queryable, Schedule, TaskSettings } from './api.js' */
 /** @import { Argument, SqlType } from './arguments.js' */
 
-/** @type {Record<keyof TaskSettings, SqlType>} */
+/** @type {Record<Exclude<keyof TaskSettings, 'knownSettings'>, SqlType>} */
 const SETTINGS = {
   queue: 'text', priority: 'integer', maxAttempts: 'integer', backoff: 'interval', maxBackoff: 'interval', timeout: 'interval', lease: 'interval',
   activeKeyRequired: 'boolean', activeKeySelector: 'text', activeKeyTemplate: 'text', onDuplicate: 'text',
@@ -25,8 +25,9 @@ const OMISSION = "to_jsonb(coalesce(current_setting('pgqueue.omission_warning', 
 
 /** @param {Queryable} db @param {string} taskName @param {TaskSettings} [settings] @param {DeclareOptions} [options] */
 export async function declareTask(db, taskName, settings, options) {
+  const knownSettings = settings?.knownSettings ?? KNOWN_SETTINGS;
   return declare(db, 'declare_task', ['type', taskName], [
-    ['taskName', 'text', asText('taskName', taskName)], ['knownSettings', 'text[]', KNOWN_SETTINGS], ...withTypes({ ...settings }, SETTINGS),
+    ['taskName', 'text', asText('taskName', taskName)], ...withTypes({ ...settings, knownSettings }, { ...SETTINGS, knownSettings: 'text[]' }),
   ], options);
 }
 

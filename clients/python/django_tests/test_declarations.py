@@ -63,12 +63,22 @@ class Schedules(TestCase):
         self.assertEqual(migrate(SCHEDULES={"b": DAILY}, RELEASE=3), "b")
         self.assertIsNone(migrate(SCHEDULES={}, RELEASE=4))
 
-    def test_omitted_limit_is_logged(self) -> None:
-        migrate(LIMITS={"k": {"CAPACITY": 2}})
-        with self.assertLogs("pgqueue", "WARNING") as logs:
-            for _ in range(2):
-                migrate(LIMITS={"k": {"RATE": 2, "PER": 60}})
-        self.assertEqual(["omits: capacity => 2." in line for line in logs.output], [True])
+    def test_omitted_limit_is_kept(self) -> None:
+        for limit, release, stored in [
+            ({"CAPACITY": 2}, None, "2/"),
+            ({"RATE": 3, "PER": 60}, None, "2/3"),
+            ({"CAPACITY": None}, None, "/3"),
+            ({}, None, "/"),
+            ({"CAPACITY": 2, "RATE": 3, "PER": 60}, 1, "2/3"),
+            ({"CAPACITY": 4}, 2, "4/"),
+        ]:
+            migrate(LIMITS={"k": limit}, RELEASE=release)
+            self.assertEqual(sql("select concat(capacity, '/', rate) from pgqueue.get_scope('k')"), stored)
+
+    def test_first_rate_of_a_used_key_needs_a_capacity(self) -> None:
+        sql("select task_id from pgqueue.enqueue('t', resource_keys => '{k}')")
+        with self.assertRaisesRegex(CommandError, r"LIMITS\['k'\].*Set a capacity too.*1000$"):
+            migrate(LIMITS={"k": {"RATE": 3, "PER": 60}})
 
     def test_rejection_applies_nothing(self) -> None:
         sql("""select pgqueue.declare_schedule('theirs', '{"task_name": "x"}', '@daily', owner => 'script')""")

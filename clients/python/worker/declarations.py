@@ -68,18 +68,22 @@ def _declare_task(
     expires_after: Duration | None = None,
     on_failure: str | None = None,
     on_failure_discarded: bool | None = None,
+    known_settings: list[str] | tuple[str, ...] | None = None,
     release: int | None = None,
     namespace: str | None = None,
 ) -> Operation[list[str]]:
-    """Declares a type in db's transaction, and resets the omitted settings.
+    """Declares a type in db's transaction, and resets the omitted settings, or only those in known_settings.
 
-    Logs a warning if that removes a key or limit. Logs and returns one if the declaration is ignored.
+    Raises InvalidStateError instead of removing a key that other programs may rely on. To remove one, list only that
+    key in known_settings, as in ["active_key"]. Logs and returns a warning if the declaration is ignored.
     """
     args = dict(locals())
     del args["db"]
     as_text("task_name", task_name)
-    known = {SETTING_OF.get(name, name) for name in args.keys() - {"task_name", "release", "namespace"}}
-    log_omission((yield call(db, "declare_task", {**args, "known_settings": sorted(known)}, OMISSION)))
+    if known_settings is None:
+        names = args.keys() - {"task_name", "known_settings", "release", "namespace"}
+        args["known_settings"] = sorted({SETTING_OF.get(name, name) for name in names})
+    log_omission((yield call(db, "declare_task", args, OMISSION)))
     return logged((yield from ignored(db, "type", [task_name], release, namespace)))
 
 

@@ -1,6 +1,6 @@
--- Warns of a declaration that has taken effect: of what it has removed by omitting it, or of a backoff above max_backoff. A client whose
--- driver or pool drops notices reads the text from the setting pgqueue.omission_warning, in the same statement. A null p_warning clears
--- that setting, so a function that can warn first calls this one with null: an earlier call in the transaction may have set it.
+-- Warns of what a declaration of a whole type or a list of schedules has removed by omitting it. A client whose driver or pool drops
+-- notices reads the text from the setting pgqueue.omission_warning, in the same statement. A null p_warning clears that setting, so a
+-- function that can warn first calls this one with null: an earlier call in the transaction may have set it.
 create or replace function pgqueue._warn_of_omission(p_warning text)
 returns void
 language plpgsql

@@ -74,6 +74,8 @@ begin
 		) i;
 		if v_error_receipts is not null then
 			if exists (select from unnest(v_error_receipts) e where e.error_detail ? 'warning') then
+				v_resolved := null; -- frees copies that the inner call does not need
+				v_error_receipts := null;
 				return pgqueue._batch_with_warnings(p_namespace, p_requests, p_wait, p_continue, v_ids);
 			-- v_error_receipts has the errors of the requests that failed validation. Unless p_continue is set, the batch must raise the
 			-- error of its first rejected request. Without window keys, raise the first validation error now. With window keys it is too

@@ -10,7 +10,7 @@ declare
 	v_refusal pgqueue.receipt := r.refusal;
 begin
 	if p_warning is not null and v_refusal.error_code is null then
-		v_refusal.error_detail := jsonb_build_object('warning', concat_ws('. ', v_refusal.error_detail ->> 'warning', p_warning));
+		v_refusal.error_detail := jsonb_build_object('warning', p_warning);
 		r.refusal := v_refusal;
 	end if;
 	return r;

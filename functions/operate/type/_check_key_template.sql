@@ -23,10 +23,9 @@ begin
 		v_rule := 'its paths must be separated by text that does not start with a backslash';
 	else
 		for v_path in select m[1] from regexp_matches(p_template, '[{]([^{}]+)[}]', 'g') m loop
-			-- With each quoted name or string reduced to a quote, a variable appears as $".
-			v_path := regexp_replace(pgqueue._selector(v_what, v_path)::text, E'"(\\\\.|[^"\\\\])*"', '"', 'g');
-			if v_path !~ '[$]' or v_path ~ '[$]"' then
-				v_rule := 'each path must read the payload, as $.id does, and use no variable';
+			-- A $ in a quoted name or string does not count.
+			if regexp_replace(pgqueue._selector(v_what, v_path)::text, E'"(\\\\.|[^"\\\\])*"', '', 'g') !~ '[$]' then
+				v_rule := 'each path must read the payload, as $.id does';
 			end if;
 		end loop;
 	end if;

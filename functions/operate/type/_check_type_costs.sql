@@ -15,7 +15,7 @@ begin
 	for v_name, v_cost in select c.key, c.value from jsonb_each_text(p_costs) c loop
 		if (v_name = any (p_templates) or pgqueue._valid_key(v_name) and v_name ~ E'^[^{}*]+$|^[^{}*:]*:\\*$') is not true then
 			raise exception using errcode = '22023', message = format(
-				'resource_costs has %s, it must be a key, a class such as tenant:*, or one of the resource_keys of this call',
+				'resource_costs has %s, it must be a key, a class such as tenant:*, or one of the type''s resource_keys',
 				pgqueue._excerpt(to_jsonb(v_name)));
 		end if;
 		perform pgqueue._selector('resource_costs', substring(v_cost from E'^\\{(.+)\\}$'));

@@ -4,8 +4,8 @@ from typing import Any
 
 from django.db import transaction
 
-from ..declarations import OMISSION, Schedule, declare_schedules, ignored, log_omission, logged
-from ..errors import InvalidArgumentError
+from ..declarations import Schedule, declare_schedules, ignored, logged
+from ..errors import InvalidArgumentError, InvalidStateError
 from ..session import blocking, fetch
 from ..times import interval
 from .keys import signature
@@ -14,8 +14,8 @@ from .options import Options
 from .request import Call
 from .zones import project_zone
 
-LIMIT = f"""select ({OMISSION})::text as result
-    from pgqueue.declare_scope(%s::text, %s::integer, %s::integer, %s::interval, %s::text, %s::bigint)"""
+LIMIT = """select 'null' as result
+    from pgqueue.declare_scope(%s::text, %s::integer, %s::integer, %s::interval, %s::text, %s::bigint, %s::text[])"""
 
 
 def to_schedule(options: Options, name: str, entry: dict[str, Any]) -> Schedule:
@@ -43,6 +43,13 @@ def limit_values(limit: dict[str, Any]) -> tuple[int | None, int | None, str | N
     return limit.get("capacity"), limit.get("rate"), interval(limit["per"]) if limit.get("per") else None
 
 
+def replaced_limits(options: Options, limit: dict[str, Any]) -> list[str]:
+    """Returns the limits that an entry of LIMITS sets or removes. The database keeps the other one."""
+    both = ["capacity", "rate"]
+    named = [name for name in both if name in limit]
+    return named if named and options.release is None else both
+
+
 def why_ignored(connection: Any, options: Options, kind: str, names: list[str]) -> list[str]:
     """Returns a warning for each of these declarations that the database does not accept from this RELEASE."""
     return blocking(ignored)(connection, kind, names, options.release, options.namespace)
@@ -62,9 +69,10 @@ def declare(connection: Any, options: Options) -> None:
 
 def declare_limits(connection: Any, options: Options) -> None:
     for key, limit in sorted(options.limits.items()):
+        replaced = replaced_limits(options, limit)
         try:
-            log_omission(fetch(connection, LIMIT, (key, *limit_values(limit), options.namespace, options.release)))
-        except InvalidArgumentError as error:
+            fetch(connection, LIMIT, (key, *limit_values(limit), options.namespace, options.release, replaced))
+        except (InvalidArgumentError, InvalidStateError) as error:
             raise InvalidArgumentError(f"LIMITS[{key!r}]: {error}") from error
     if options.limits:
         logged(why_ignored(connection, options, "scope", list(options.limits)))

@@ -11,13 +11,14 @@ from ..declarations import as_schedule
 from ..session import fetch
 from .advice import lacks_grant, migrate_command
 from .connections import separate_connection
-from .declarations import limit_values, owned_schedules, why_ignored
+from .declarations import limit_values, owned_schedules, replaced_limits, why_ignored
 from .options import Options
 
 SCHEDULES = """select jsonb_agg(d)::text as result
     from pgqueue.compare_declarations(lease_id => null, schedules => %s::jsonb, namespace => %s::text) d"""
-LIMIT = """select ((capacity, rate, per) is distinct from (%s::integer, %s::integer, %s::interval))::text as result
-    from pgqueue.get_scope(%s::text, %s::text)"""
+LIMIT = """select ('capacity' = any (replaced) and capacity is distinct from %s::integer
+        or 'rate' = any (replaced) and (rate, per) is distinct from (%s::integer, %s::interval))::text as result
+    from pgqueue.get_scope(%s::text, %s::text), (values (%s::text[])) r (replaced)"""
 HINT = (
     "Run '{}', unless a newer release or an operator has made the change. To keep such changes, set the option RELEASE."
 )
@@ -63,6 +64,7 @@ def compare_schedules(connection: Any, options: Options) -> Iterator[str]:
 def compare_limits(connection: Any, options: Options) -> Iterator[str]:
     """A stored limit that LIMITS does not name is no difference, because a migration keeps it."""
     for key, limit in sorted(options.limits.items()):
-        differs = fetch(connection, LIMIT, (*limit_values(limit), key, options.namespace))
+        replaced = replaced_limits(options, limit)
+        differs = fetch(connection, LIMIT, (*limit_values(limit), key, options.namespace, replaced))
         if differs and not why_ignored(connection, options, "scope", [key]):
             yield f"{key!r} differs"
