@@ -49,7 +49,7 @@ begin
 			or current_setting('lock_timeout') <> '0' or pg_is_in_recovery()) then
 		return pgqueue._guarded_enqueue(p_namespace, r, p_wait is not false);
 	elsif r.group_id is null and r.resolved is null then
-		select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = r.task_name;
+		{{ template "read type into y" "r.task_name" }}
 		r := pgqueue._resolve(p_namespace, r, y);
 	elsif r.group_id is not null then
 		return pgqueue._enqueue_into_group(p_namespace, r, p_wait, p_guarded, p_fixed_snapshot);

@@ -1,3 +1,9 @@
+{{- /* The argument is the type's name. The table has a dropped column, so "select t.* into" would convert the row field by field, which
+adds 2% to an enqueue. _adapt_functions restores that form on Citus, which cannot return a whole row. */ -}}
+{{- define "read type into y" -}}
+y := t from pgqueue.task_type t where t.namespace = p_namespace and t.name = {{ . }};
+{{- end -}}
+
 -- Resolves each request of a batch (see _resolve). Most batches have one task type, so it reads that of the first request. If another is
 -- needed, it reads all types of the batch in one statement.
 -- OUT requests: the resolved requests. OUT lock_keys: the hash of each one's active key.
@@ -18,7 +24,7 @@ declare
 	v_types pgqueue.task_type[];
 begin
 	requests := '{}'::pgqueue._request[];
-	select t.* into y from pgqueue.task_type t where t.namespace = p_namespace and t.name = v_name;
+	{{ template "read type into y" "v_name" }}
 	foreach r in array p_requests loop
 		if r.task_name is distinct from v_name then
 			if v_declared is null then

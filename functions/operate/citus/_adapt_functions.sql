@@ -29,6 +29,7 @@ begin
 	loop
 		-- Do not force generic plans, because Citus needs the namespace's value to plan a statement for its shard.
 		v_text := replace(v_routine.definition, 'plan_cache_mode TO ''force_generic_plan''', 'plan_cache_mode TO ''auto''');
+		v_text := replace(v_text, 'y := t from', 'select t.* into y from'); -- see the template "read type into y"
 		if v_routine.lanname = 'sql' and v_routine.prosrc ~ E'\\m(from|join) pgqueue\\.\\w+ ' then
 			-- Convert SQL functions that read tables to PL/pgSQL. Citus does not inline a SQL function, and rejects one that reads
 			-- distributed tables as part of another query. In PL/pgSQL, the function's query runs as a statement of its own.
