@@ -25,7 +25,8 @@ begin
 	if found then
 		raise exception using errcode = 'PQ009', message = format(
 			'a rate without a capacity would let {{ template "max capacity" }} tasks with the resource key %s run at once, and pending '
-			'tasks have that key. Set a capacity too: 1 to run them one at a time, or up to {{ template "max capacity" }}', to_jsonb(p_key));
+			'tasks have that key. Set a capacity too: 1 to run them one at a time, or up to {{ template "max capacity" }}',
+			to_jsonb(p_key));
 	end if;
 end
 $$;
