@@ -186,3 +186,17 @@ func TestD22_UnsatisfiableDeclarationIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestD19_RefusalNamesARemedyThatWorks(t *testing.T) {
+	t.Parallel()
+	e := NewEnv(t)
+	declare := func(arguments string) error {
+		return ErrorOf(e.Pool.Exec(t.Context(), "select pgqueue.declare_task('c', namespace => $1, "+arguments+")", e.NS))
+	}
+	NoError(t, declare(`resource_keys => '{"llm:{$.m}"}', resource_costs => '{"llm:{$.m}": 5}', active_key_template => '{$.id}'`))
+	NoError(t, declare("known_settings => '{resource_keys}'"))
+	withCodec := "known_settings => '{queue,active_key}', active_key_required => true, encoded => true"
+	WantError(t, declare(withCodec), "PQ009")
+	NoError(t, declare("known_settings => '{active_key}'"))
+	NoError(t, declare(withCodec))
+}

@@ -3,6 +3,7 @@ package feature_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
@@ -129,6 +130,30 @@ func TestE3_E5_SignalsBesideLatest(t *testing.T) {
 			s.Cancel(t, s.Claimed.ID)
 			s.Create(t, s.Latest("k", "1"))
 			s.Suspend(s.Pool)
+			startHolder(s)
+			s.AwaitPaid(s.Pool, gen.StepStateWaiting)
+		},
+		"a task that is undone passes on nothing": func(t *testing.T, s *StepEnv) {
+			s.Declare(t, gen.DeclareTaskParams{TaskName: "refund", Queue: new("refunds")})
+			s.Declare(t, gen.DeclareTaskParams{TaskName: "send", OnFailure: new("refund")})
+			s.Resume()
+			sendPaid(s, s.Pool, "SENT")
+			s.Create(t, s.Latest("k", "1"))
+			s.Must(s.Pool, failForGood)
+			startHolder(s)
+			s.AwaitPaid(s.Pool, gen.StepStateWaiting)
+		},
+		"a retried task gets nothing from a cancelled one": func(t *testing.T, s *StepEnv) {
+			retried := s.Claimed.ID
+			s.Resume()
+			s.Must(s.Pool, failForGood)
+			s.Advance(t, time.Second)
+			s.Create(t, s.Latest("k", "1"))
+			startHolder(s)
+			sendPaid(s, s.Pool, "SENT")
+			s.Cancel(t, s.Claimed.ID)
+			s.Retry(t, s.Pool, retried)
+			s.Must(s.Pool, failForGood)
 			startHolder(s)
 			s.AwaitPaid(s.Pool, gen.StepStateWaiting)
 		},

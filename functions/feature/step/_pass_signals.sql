@@ -1,6 +1,7 @@
 -- Copies the signals of a task that has ended without success to its follower, if their payloads are equal. The follower starts over, so it
 -- also needs those that the task has received. A signal of the same name that the follower already has wins. Nothing is copied from a task
--- that was cancelled or had expired before the follower came, nor to an operator's copy.
+-- that was cancelled or had expired before the follower came, or whose failure task undoes its work. Nor is anything copied to an
+-- operator's copy, or to an older task that was retried.
 --
 -- Returns false if a sender's transaction is in the way. The caller must then try again later.
 create or replace function pgqueue._pass_signals(p_namespace text, p_task_id uuid, p_follower_id uuid)
@@ -26,6 +27,7 @@ begin
 		limit 1
 	) f
 	where t.namespace = p_namespace and t.id = p_task_id and t.replaced_by is null and t.status <> 'SUCCESSFUL' and f.status <> 'SUCCESSFUL'
+		and t.failure_task_id is null and f.created_at >= t.created_at
 		and (least(t.cancel_requested_at, t.expires_at) <= f.created_at) is not true
 		and pgqueue._comparable(f.payload) = pgqueue._comparable(t.payload);
 	if not found then

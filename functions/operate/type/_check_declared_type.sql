@@ -9,7 +9,7 @@ declare
 	v_given_costs constant jsonb := nullif(p_arguments -> 'resource_costs', 'null');
 	v_window_error text;
 begin
-	if v_given_costs is not null or p_new.resource_keys is distinct from p_old.resource_keys then
+	if v_given_costs is not null or p_new.resource_keys <> coalesce(p_old.resource_keys, '{}') then
 		perform pgqueue._check_type_costs(coalesce(v_given_costs, p_new.resource_costs), p_new.resource_keys);
 	end if;
 	v_window_error := case
