@@ -3,7 +3,6 @@ package feature_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/pgqueue/pgqueue/gen"
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
@@ -75,7 +74,7 @@ func TestE3_E5_SignalSurvivesAnEqualPayload(t *testing.T) {
 
 func TestE3_E5_SignalsBesideLatest(t *testing.T) {
 	t.Parallel()
-	e := NewEnv(t)
+	e := NewEnv(t, RealClock)
 	for name, test := range map[string]func(t *testing.T, s *StepEnv){
 		"uncommitted during a replacement": func(t *testing.T, s *StepEnv) {
 			sender := s.Session(t, ReadCommitted)
@@ -147,7 +146,6 @@ func TestE3_E5_SignalsBesideLatest(t *testing.T) {
 			retried := s.Claimed.ID
 			s.Resume()
 			s.Must(s.Pool, failForGood)
-			s.Advance(t, time.Second)
 			s.Create(t, s.Latest("k", "1"))
 			startHolder(s)
 			sendPaid(s, s.Pool, "SENT")

@@ -55,7 +55,7 @@ begin
 		r.requested_at := p_origin.requested_at + {{ template "lead of a correction" }};
 		-- A pending original already runs a payload that has not been corrected. The import of a follower is LATEST in any case.
 		r.on_duplicate := case when v_original.status in ('READY', 'RUNNING') and v_original.lock_key = r.lock_key
-			and v_original.payload::text is not distinct from r.payload::text
+			and v_original.payload is not distinct from r.payload
 			and p_origin.on_duplicate is distinct from 'LATEST' then 'REUSE' else 'LATEST' end;
 	end if;
 
