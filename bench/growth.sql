@@ -108,8 +108,6 @@ where function in ('prune', 'maintain');
 -- A task that has a copy cannot be replaced, and one of the things is copies of {ready}.
 update scenario.call set statement = $$select pgqueue.replace_originals('[{"task_name": "t", "origin": {"id": "{failed}"}}]')$$
 where function = 'replace_originals';
--- A search counts as a whole, until it has its page or has ended. The other calls with a cursor always fill their page.
-update scenario.call set statement = regexp_replace(statement, '\)$', ', time_limit => ''1 minute'')') where function = 'find_tasks';
 -- These work on the catalog, or exist to read every row.
 delete from scenario.call where function ~ 'grant|^distribute$|^check_invariants$|^recount_tasks$';
 

@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -115,9 +116,11 @@ type RunNowOptions struct {
 	// Spread distributes the tasks' due times evenly over this period, oldest task first, so that a recovering service is not flooded. A
 	// task's new due time can then be later than its old one.
 	Spread time.Duration
-	// Delay postpones the start of the Spread period, so that several calls can cover consecutive periods. The sum of Spread and Delay must
-	// not exceed MaxSpread.
+	// Delay postpones the start of the Spread period. The sum of Spread and Delay must not exceed MaxSpread.
 	Delay time.Duration
+	// TasksBefore and TotalTasks let several calls share one Spread period. They are the number of tasks in the earlier calls, and in all
+	// of them.
+	TasksBefore, TotalTasks int
 	// OnResult, if set, is called for each task once its batch has committed. Returning an error stops RunNow.
 	OnResult func(RunNowResult) error
 }
@@ -154,13 +157,18 @@ func (c *Client) RunNow(ctx context.Context, ids []TaskID, options RunNowOptions
 		return 0, invalidArgument("Delay must not be negative, or exceed 30 days together with Spread")
 	}
 	ids = slices.Compact(slices.SortedFunc(slices.Values(ids), func(a, b TaskID) int { return bytes.Compare(a[:], b[:]) }))
-	share := func(tasks int) time.Duration { return options.Spread / time.Duration(len(ids)) * time.Duration(tasks) }
+	total := cmp.Or(options.TotalTasks, options.TasksBefore+len(ids))
+	if options.TasksBefore < 0 || total < options.TasksBefore+len(ids) {
+		return 0, invalidArgument("TasksBefore must not be negative, and TotalTasks must include those tasks and this call's")
+	}
 	ctx = withSharedAuditEntry(ctx)
 	for first := 0; first < len(ids); first += batchSize {
 		batch := ids[first:min(first+batchSize, len(ids))]
-		spread, delay := share(len(batch)).Round(time.Microsecond), (options.Delay + share(first)).Round(time.Microsecond)
 		rows, err := auditedCall(ctx, c, func(db gen.DB) ([]gen.RunNowResult, error) {
-			return gen.RunNow(ctx, db, gen.RunNowParams{TaskIDs: batch, Spread: &spread, Delay: &delay, Namespace: &c.namespace})
+			return gen.RunNow(ctx, db, gen.RunNowParams{
+				TaskIDs: batch, Spread: &options.Spread, Delay: &options.Delay, Namespace: &c.namespace,
+				TasksBefore: new(options.TasksBefore + first), TotalTasks: &total,
+			})
 		})
 		for _, row := range rows {
 			if row.RunAfter != nil {

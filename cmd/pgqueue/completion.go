@@ -44,11 +44,8 @@ func complete(cmd *cobra.Command, flag string, values func(*cobra.Command) []str
 // out, and the shell then gets no suggestions.
 const completionTimeout = time.Second
 
-// queueNames lists the queues for shell completion. It never starts the development server, which would be too slow for a key press.
+// queueNames lists the queues for shell completion.
 func (a *app) queueNames(cmd *cobra.Command) (names []string) {
-	if a.givenURL() == "" {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	err := a.withClient(ctx, func(c *pgqueue.Client) error {

@@ -19,8 +19,8 @@ func newDevCommand(a *app) *cobra.Command {
 		Use:   "dev",
 		Short: "Run the embedded development server",
 		Long: `Starts the embedded development server, installs the schema and prints the
-connection URL. The server runs until Ctrl-C, or until the last command using it
-exits. Data persists between runs.
+connection URL. The server runs until Ctrl-C. Meanwhile, commands that are given
+no other database use it. Data persists between runs.
 
 It runs the local PostgreSQL binaries on a private socket, as an unprivileged
 user if you are root. If none are installed, it downloads them once into your
@@ -43,6 +43,9 @@ Environment:
 }
 
 func (a *app) dev(ctx context.Context) (err error) {
+	if err := unsetClientVariables(); err != nil {
+		return err
+	}
 	programs, err := devserver.FindPrograms(ctx)
 	if err != nil {
 		return err

@@ -156,7 +156,7 @@ func withGrantHint(err error, grant string) error {
 }
 
 func explainConnect(err *pgconn.ConnectError, server *pgconn.PgError) problem {
-	p := problem{Hint: "Check --database-url or DATABASE_URL, and that the server is running."}
+	p := problem{Hint: "Check --database-url, DATABASE_URL or PGHOST, and that the server is running."}
 	reason := err.Unwrap().Error()
 	var network *net.OpError
 	var name *net.DNSError

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -124,7 +125,7 @@ func checkSignalTarget(cmd *cobra.Command, oneTask, filtered bool) error {
 
 // jsonArgument validates and returns the JSON in the command-line argument arg. If arg is "-", it reads the JSON from stdin.
 func (a *app) jsonArgument(name, arg string) (text json.RawMessage, err error) {
-	if text = []byte(arg); arg == "-" {
+	if text = withoutBOM([]byte(arg)); arg == "-" {
 		if text, err = parse.Text(a.in); err != nil {
 			return nil, err
 		}
@@ -134,6 +135,9 @@ func (a *app) jsonArgument(name, arg string) (text json.RawMessage, err error) {
 	}
 	return text, nil
 }
+
+// withoutBOM removes the byte order mark that an argument such as "$(cat file)" has from its file.
+func withoutBOM(arg []byte) []byte { return bytes.TrimPrefix(arg, []byte("\ufeff")) }
 
 type signalOut struct {
 	Disposition pgqueue.SignalDisposition `json:"disposition"`

@@ -30,7 +30,7 @@ const workHelp = `Claims tasks and runs sh -c COMMAND for each, with the payload
 these environment variables:
 
   PGQUEUE_TASK_ID  PGQUEUE_TASK_NAME  PGQUEUE_QUEUE  PGQUEUE_METADATA
-  PGQUEUE_ATTEMPT  PGQUEUE_MAX_ATTEMPTS  PGQUEUE_LEASE_NUMBER
+  PGQUEUE_ATTEMPT  PGQUEUE_MAX_ATTEMPTS  PGQUEUE_LEASE_NUMBER  PGQUEUE_NAMESPACE
 
 The command inherits the worker's environment, except for
 the variables ` + databaseEnv + `, ` + tokenEnv + `
@@ -39,7 +39,8 @@ pass one through, for example to enqueue more tasks.
 
 The exit code determines the outcome:
 
-  0      success; with --result, stdout is stored if it is JSON
+  0      success; with --result, stdout is stored if it is JSON, and the task is
+         discarded if that JSON cannot be stored, as when it exceeds 1 MiB
   100    the task is discarded, even if it has attempts left
   other  failure (including 75, EX_TEMPFAIL); the end of stderr is stored as the
          error, and the task is retried with backoff if it has attempts left

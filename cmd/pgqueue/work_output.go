@@ -8,11 +8,12 @@ import (
 )
 
 const (
-	maxTail   = 8 << 10
-	maxResult = 1 << 20
+	maxTail = 8 << 10
+	// maxCapture exceeds the 1 MiB of a result, because output that is indented or in UTF-16 is smaller once it is stored.
+	maxCapture = 8 << 20
 )
 
-// capture buffers a command's stdout. Once the total would exceed maxResult bytes, it sets its over field and discards all further output.
+// capture buffers a command's stdout. Beyond maxCapture bytes, it sets its over field and discards the output.
 type capture struct {
 	mu   sync.Mutex
 	buf  bytes.Buffer
@@ -22,9 +23,9 @@ type capture struct {
 func (c *capture) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.over = c.over || c.buf.Len()+len(p) > maxResult; !c.over {
-		c.buf.Write(p)
-	}
+	room := maxCapture - c.buf.Len()
+	c.over = c.over || len(p) > room
+	c.buf.Write(p[:min(len(p), room)])
 	return len(p), nil
 }
 

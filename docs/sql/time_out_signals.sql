@@ -7,4 +7,4 @@ select pgqueue.snooze(:'id', :lease_number, '1 hour');
 -- example
 -- Until next_id is null, repeat with before => next_id.
 select (select count(*) from pgqueue.time_out_signals(f.task_ids, 'paid') where outcome = 'CHANGED') as timed_out, f.next_id
-from pgqueue.find_tasks(awaited_signal => 'paid', max_tasks => 10000, time_limit => '1 minute') f;
+from pgqueue.find_tasks(awaited_signal => 'paid', max_tasks => 10000) f;

@@ -61,7 +61,7 @@ groups:
           severity: warning
         annotations:
           summary: "More than a tenth of the tasks in queue {{ $labels.queue }} fail"
-          description: "Namespace {{ $labels.namespace }}. The newest 50 and their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}', time_limit => '1 minute')).task_ids)."
+          description: "Namespace {{ $labels.namespace }}. The newest 50 and their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}')).task_ids)."
 
       # Each exporter fails differently: pgqueue's own reports pgqueue_up 0, justwatchcom's keeps serving its last values, and the others drop
       # the metrics. The last line covers an exporter that has never worked, or is no longer a target.

@@ -90,7 +90,7 @@ tests:
           - exp_labels: {severity: warning, namespace: default, queue: bad}
             exp_annotations:
               summary: "More than a tenth of the tasks in queue bad fail"
-              description: "Namespace default. The newest 50 and their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}', time_limit => '1 minute')).task_ids)."
+              description: "Namespace default. The newest 50 and their errors: select * from pgqueue.list_tasks((pgqueue.find_tasks('{FAILED,LOST}')).task_ids)."
 
   - name: stuck handlers
     interval: 1m

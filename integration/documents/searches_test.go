@@ -19,15 +19,14 @@ var (
 	showsItsEnd = regexp.MustCompile(`f\.next_id|select \* from pgqueue\.find_tasks|active_key => [^;]*max_tasks => 10000`)
 )
 
-// By default, find_tasks stops after 20 ms, and only its next_id says so.
+// find_tasks stops at max_tasks or time_limit, and only its next_id says so.
 func TestSearchesShowTheirEnd(t *testing.T) {
 	t.Parallel()
 	for _, page := range markdownFiles(t) {
 		for _, b := range readDocument(t, page).blocks {
 			for _, s := range searchStatement.FindAllString(b.text, -1) {
-				unhurried := strings.Contains(s, "time_limit") || strings.Contains(s, "workflow =>")
-				if b.language == "sql" && (!unhurried || !showsItsEnd.MatchString(s)) {
-					t.Errorf("%s:%d: pass time_limit, and select f.next_id: %s", page, b.line, s)
+				if b.language == "sql" && !showsItsEnd.MatchString(s) {
+					t.Errorf("%s:%d: select f.next_id: %s", page, b.line, s)
 				}
 			}
 		}

@@ -80,7 +80,7 @@ func startService(t *testing.T, s CLIEnv, args ...string) maintenance {
 func TestHealthCommandErrors(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	s, other := CLIWithURL(CLIBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1"), httptest.NewServer(http.NotFoundHandler())
+	s, other := CLIWithURL(CLIBinary(t), ""), httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
 	s.Fails(t, 1, "", "status 404, and no health report", "health", "--address", other.Listener.Addr().String())
 	s.Fails(t, 2, "", "must be HOST:PORT", "health", "--address", "7433")

@@ -121,7 +121,6 @@ func TestMaintain_CannotStart(t *testing.T) {
 	worker.Fails(t, 1, "", "grant_reader", "maintain", "--address", "127.0.0.1:0")
 	worker.Fails(t, 2, "", "--metrics-timeout must be at least 1ms", "maintain", "--address", "127.0.0.1:0", "--metrics-timeout", "0s")
 	worker.Fails(t, 2, "", "it must be HOST:PORT", "maintain", "--address", "7433")
-	CLIWithURL(CLIBinary(t), "", "PGQUEUE_REQUIRE_DATABASE=1").Fails(t, 2, "", "no database: set DATABASE_URL", "stats")
 
 	m := maintain(t, worker, "--namespace", "one")
 	m.awaitHealth(t, http.StatusOK, `"healthy":true`)

@@ -62,6 +62,8 @@ type bulkProgress struct {
 	Reasons map[string]int
 	// Rejection is the error of the first task for which the action was rejected. Err says why the whole action stopped.
 	Rejection, Err string
+	// audited is Selection for the audit log, without the text of payloads.
+	audited string
 }
 
 // Busy reports whether background work is in progress, so that the page must keep refreshing.
@@ -97,10 +99,11 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	query.Del("do")
 	b := &bulkAction{start: time.Now(), bulkProgress: bulkProgress{
 		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
-		Reasons: map[string]int{},
+		Reasons: map[string]int{}, audited: describeFilter(query, filter, "payload", "payload_contains"),
 	}}
 	if what.Name == discardDuplicates.Name {
 		b.Selection += ", only duplicates"
+		b.audited += ", only duplicates"
 	}
 	s.storeBulk(b)
 	s.runPhase(func() { s.find(b, filter) })
@@ -329,7 +332,7 @@ func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 			b.locked(func() { b.record(result, s.options.Explain) })
 			return nil
 		}
-		_, err = plan.Apply(ctx, bulk.Options{Selection: b.Selection, Concurrency: bulkConcurrency, Seen: b.hashes, OnResult: record})
+		_, err = plan.Apply(ctx, bulk.Options{Selection: b.audited, Concurrency: bulkConcurrency, Seen: b.hashes, OnResult: record})
 	}
 	s.expire()
 	b.locked(func() {

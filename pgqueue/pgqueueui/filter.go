@@ -52,13 +52,15 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 
 // describeFilter describes a search in words, for confirmation pages and the audit log. It reads most conditions from query, but the
 // statuses and AwaitedSignal from filter. A bulk action may have narrowed those two fields, so that they match only tasks that the action
-// applies to.
-func describeFilter(query url.Values, filter pgqueue.TaskFilter) string {
+// applies to. It omits the values of the fields in unrecorded.
+func describeFilter(query url.Values, filter pgqueue.TaskFilter, unrecorded ...string) string {
 	text := "status " + joinWithOr(filter.Statuses)
 	query = maps.Clone(query)
 	query.Set("signal", filter.AwaitedSignal)
 	for _, name := range filterFields {
-		if value := query.Get(name); value != "" {
+		if value := query.Get(name); value != "" && slices.Contains(unrecorded, name) {
+			text += ", " + name + " (not recorded)"
+		} else if value != "" {
 			text += ", " + name + " " + strconv.Quote(value)
 		}
 	}

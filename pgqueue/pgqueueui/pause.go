@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -114,7 +115,7 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 		return view{template: "ask", title: "The " + t.String() + " is " + state, data: q}, nil
 	}
 	filter := t.filter()
-	filter.Statuses = ready
+	filter.Statuses, filter.TimeLimit = ready, bulk.PageTime
 	page, err := s.client.FindTasks(r.Context(), filter, maxExamples, nil)
 	if err != nil {
 		return view{}, err

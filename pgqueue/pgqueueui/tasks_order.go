@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/conn"
+	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -54,6 +55,7 @@ func (s *Handler) newestFirst(ctx context.Context, filter pgqueue.TaskFilter, cu
 		}
 		before = &id
 	}
+	filter.TimeLimit = bulk.PageTime
 	page, err := s.client.FindTasks(ctx, filter, perPage, before)
 	if err != nil || page.NextID == nil {
 		return resultPage{ids: page.TaskIDs}, err

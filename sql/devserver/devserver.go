@@ -1,7 +1,7 @@
 // Package devserver runs a local PostgreSQL server, downloading the binaries if none are installed.
 //
 // [StartTemporary] starts a disposable server for tests, which lasts as long as the calling process. [Open]
-// attaches to the CLI's persistent development server, which all of a user's commands share. Both accept only
+// attaches to the CLI's persistent development server, which [Running] finds meanwhile. Both servers accept only
 // local connections and need no password: the socket is protected by its private directory.
 package devserver
 

@@ -258,6 +258,29 @@ func TestOpenSharesOneServer(t *testing.T) {
 	waitGone(t, pid)
 }
 
+func TestRunningNeedsAHandle(t *testing.T) {
+	slow.Test(t)
+	t.Setenv(DirEnv, filepath.Join(sharedDir(t), "dev"))
+	wantRunning := func(want string) {
+		t.Helper()
+		if url, _, err := Running(t.Context()); err != nil || url != want {
+			t.Errorf("Running returns %q, %v, want %q", url, err, want)
+		}
+	}
+	wantRunning("")
+	for _, keepRunning := range []bool{true, false} { // a server also keeps running if its user is killed
+		h, err := Open(t.Context(), Options{KeepRunning: keepRunning})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantRunning(h.URL)
+		if err := h.Close(); err != nil {
+			t.Fatal(err)
+		}
+		wantRunning("")
+	}
+}
+
 func TestOpenRecovers(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

@@ -3,6 +3,7 @@
 package devserver
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -133,27 +134,17 @@ func cacheDir() (string, error) {
 }
 
 // prepare creates the development server's directory for this major version of PostgreSQL inside the directory root, and returns the server
-// without starting it. An empty root means $PGQUEUE_DEV_DIR or the cache directory. If the server's directory has a path that is unusable
-// for a socket, prepare chooses a socket directory in /tmp.
+// without starting it.
 func prepare(programs Programs, root string) (development, error) {
-	d := development{programs: programs}
-	if root == "" {
-		root = os.Getenv(DirEnv)
+	root, err := rootDir(root)
+	if err != nil {
+		return development{}, err
 	}
-	if root == "" {
-		var err error
-		if root, err = cacheDir(); err != nil {
-			return d, fmt.Errorf("%w (set %s)", err, DirEnv)
-		}
-	}
-	root, err := filepath.Abs(root)
+	d, err := locate(filepath.Join(root, fmt.Sprintf("pg%d", programs.Major)))
 	if err != nil {
 		return d, err
 	}
-	d.dir = filepath.Join(root, fmt.Sprintf("pg%d", programs.Major))
-	if d.account, err = accountOf(d.data()); err != nil {
-		return d, err
-	}
+	d.programs = programs
 	for _, dir := range []string{root, d.dir} {
 		if err := mkdirTraversable(dir, d.account); err != nil {
 			return d, err
@@ -164,7 +155,28 @@ func prepare(programs Programs, root string) (development, error) {
 			return d, err
 		}
 	}
-	d.socket = filepath.Join(d.dir, "s")
+	return d, nil
+}
+
+var errNoCache = errors.New("set " + DirEnv)
+
+// rootDir returns the absolute path of root. An empty root means $PGQUEUE_DEV_DIR or the cache directory.
+func rootDir(root string) (_ string, err error) {
+	if root = cmp.Or(root, os.Getenv(DirEnv)); root == "" {
+		if root, err = cacheDir(); err != nil {
+			return "", fmt.Errorf("%w (%w)", err, errNoCache)
+		}
+	}
+	return filepath.Abs(root)
+}
+
+// locate returns the server whose directory is dir, without its programs. If that path is unusable for a socket, it chooses a socket
+// directory in /tmp.
+func locate(dir string) (d development, err error) {
+	d.dir, d.socket = dir, filepath.Join(dir, "s")
+	if d.account, err = accountOf(d.data()); err != nil {
+		return d, err
+	}
 	if socketProblem(d.socket, devPort) != "" {
 		sum := sha256.Sum256([]byte(d.dir))
 		d.socket = fmt.Sprintf("/tmp/pgqueue-dev-%d-%x", d.account.uid, sum[:4])

@@ -41,6 +41,9 @@ type Handle struct{ URL, DataDir, LogFile string }
 // Open always fails on this system.
 func Open(context.Context, Options) (*Handle, error) { return nil, errUnsupported }
 
+// Running finds no server on this system.
+func Running(context.Context) (url, dataDir string, err error) { return "", "", nil }
+
 // PID returns 0.
 func (h *Handle) PID() int { return 0 }
 

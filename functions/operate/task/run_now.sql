@@ -2,7 +2,9 @@ create or replace function pgqueue.run_now(
 	task_ids uuid[],
 	spread interval default null,
 	delay interval default null,
-	namespace text default null)
+	namespace text default null,
+	tasks_before integer default null,
+	total_tasks integer default null)
 returns setof pgqueue.run_now_result
 language plpgsql
 volatile
@@ -17,9 +19,14 @@ declare
 	v_spread interval := coalesce(run_now.spread, interval '0');
 	v_delay interval := coalesce(run_now.delay, interval '0');
 	v_ids constant uuid[] := pgqueue._check_repair_ids(run_now.task_ids);
+	v_before constant bigint := coalesce(run_now.tasks_before, 0);
+	v_total constant bigint := coalesce(run_now.total_tasks, v_before + cardinality(v_ids));
 	v_error text := case
 		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
 		when v_delay not between interval '0' and interval '30 days' then format('delay is %s, it must be from 0 to 30 days', v_delay)
+		when v_before < 0 then format('tasks_before is %s, it must not be negative', v_before)
+		when v_total < v_before + cardinality(v_ids) then
+			format('total_tasks is %s, it must be at least %s', v_total, v_before + cardinality(v_ids))
 	end;
 	v_paused jsonb := jsonb_build_object(); -- caches whether each queue is paused
 	v_queues text[] := array[]::text[];
@@ -38,7 +45,7 @@ begin
 	end if;
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
-		v_due := pgqueue._add_delay(v_now, v_delay + v_spread * (v_index - 1) / cardinality(v_ids));
+		v_due := pgqueue._add_delay(v_now, v_delay + v_spread * ((v_before + v_index - 1)::float8 / v_total));
 		select t.status, t.run_after, pgqueue._blocked_by(t.claimable, t.waits_for), t.queue,
 			t.suspended_in = t.lease_number, t.expires_at, pgqueue._is_wait(t.waits_for, 'key')
 		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at, v_in_line
@@ -86,5 +93,6 @@ end
 $$;
 comment on function pgqueue.run_now is
 'Ends the backoff, delay or sleep of READY tasks, and returns one row per task, oldest first. Only the due time changes: attempts, dependencies, resource key limits and pauses still apply, and a wait for a signal or children keeps its deadline. It skips tasks in other states, tasks that would have expired by the new time, and tasks that another transaction has locked.
-task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts, for continuing with another batch; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
+task_ids: up to 10000 IDs. spread: make the tasks due evenly over this period, oldest first, to protect a recovering service; default 0. delay: when that period starts; default 0. Each can be up to 30 days. With either, a task can become due later than it was. Without them, a task that is already due keeps its position. namespace: default ''default''.
+tasks_before, total_tasks: to spread several batches over one period, the number of tasks in the earlier batches, and in all of them; default only this batch.
 Errors: 22023 bad argument.';

@@ -89,12 +89,8 @@ func RunNow(spread time.Duration) Action {
 			p.inChunks(runNowChunkSize, func(ctx context.Context, ids []pgqueue.TaskID) (results []Result, err error) {
 				all := p.rounds[0]
 				earlier, _ := slices.BinarySearchFunc(all, ids[0], compareIDs)
-				// The client would take a share below 1 ms for a duration without a unit.
-				share := func(tasks int) time.Duration {
-					return (spread / time.Duration(len(all)) * time.Duration(tasks)).Truncate(time.Millisecond)
-				}
 				_, err = p.client.RunNow(ctx, ids, pgqueue.RunNowOptions{
-					Delay: share(earlier), Spread: share(len(ids)),
+					Spread: spread, TasksBefore: earlier, TotalTasks: len(all),
 					OnResult: func(r pgqueue.RunNowResult) error {
 						results = append(results, runNowResult(r))
 						return nil

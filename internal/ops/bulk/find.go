@@ -5,9 +5,13 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
+
+// PageTime is the time limit for one call of a search that a person is watching.
+const PageTime = 20 * time.Millisecond
 
 const (
 	searchPageSize  = 10_000
@@ -30,6 +34,7 @@ func Search(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, l
 	if limit == 0 {
 		limit = math.MaxInt
 	}
+	filter.TimeLimit = PageTime
 	size := searchPageSize
 	if filter.Workflow != nil {
 		size = math.MaxInt32 // each call reads the whole workflow

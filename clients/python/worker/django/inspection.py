@@ -66,10 +66,10 @@ class Inspector:
         name: str | None = None,
         queue: str | None = None,
         before: str | None = None,
-        seconds: float | None = None,
+        seconds: float,
     ) -> tuple[list[str], str | None]:
         """Returns IDs, newest first, and where to continue if the search has stopped at limit or after seconds."""
-        [page] = self._select(FIND, statuses, name, queue, before, limit, seconds and interval(seconds))
+        [page] = self._select(FIND, statuses, name, queue, before, limit, interval(seconds))
         return page["task_ids"], page["next_id"]
 
     def summaries(self, task_ids: list[str]) -> list[Row]:

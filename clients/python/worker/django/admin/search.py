@@ -10,7 +10,8 @@ from ..backend import task_paths
 from ..inspection import STATUSES, Inspector
 from .base import Filter, Page, backend_of, dotted
 
-SEARCH_SECONDS = 5  # for a page after the first, which gets only the database's short default
+FIRST_PAGE_SECONDS = 0.02
+SEARCH_SECONDS = 5  # for a page after the first
 MAX_MATCHES = 1000  # that the list counts, and that one action can select
 COUNT_SECONDS = 0.1
 
@@ -45,7 +46,7 @@ class NameFilter(Filter):
 
 def find_page(request: HttpRequest, size: int) -> Page:
     before = parse_id(request.GET.get("before", ""))
-    ids, rest = search(request, size, SEARCH_SECONDS if before else None, before)
+    ids, rest = search(request, size, SEARCH_SECONDS if before else FIRST_PAGE_SECONDS, before)
     page = Page(Inspector(backend_of(request)).summaries(ids), partial=bool(rest))
     if rest and len(ids) < size:
         page.note, page.link = "Older tasks have not been searched yet.", ("Keep searching", {"before": rest})
@@ -57,9 +58,7 @@ def find_page(request: HttpRequest, size: int) -> Page:
     return page
 
 
-def search(
-    request: HttpRequest, limit: int, seconds: float | None, before: str | None = None
-) -> tuple[list[str], str | None]:
+def search(request: HttpRequest, limit: int, seconds: float, before: str | None = None) -> tuple[list[str], str | None]:
     """Applies the list's filters; see Inspector.find."""
     text, get = request.GET.get("q", "").strip(), request.GET.get
     if task_id := parse_id(text):
