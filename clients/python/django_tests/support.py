@@ -15,9 +15,11 @@ from django.core.management import call_command
 from django.db import connection, connections
 from django.dispatch import Signal
 from django.test import override_settings
+from pgqueue import kept_sessions
 
 logging.getLogger("pgqueue").setLevel(logging.ERROR)  # tasks fail on purpose
 logging.getLogger("django_tasks").addHandler(logging.NullHandler())
+kept_sessions.MAX_IDLE = 600  # so that reuse does not depend on the machine's speed
 
 
 def sql(statement: str, *params: object, using: str = "default") -> Any:

@@ -56,12 +56,18 @@ class Schedules(TestCase):
 
     def test_rollout(self) -> None:
         self.assertEqual(migrate(SCHEDULES={"a": DAILY, "b": DAILY}, LIMITS={"k": {"CAPACITY": 2}}, RELEASE=2), "a b")
-        self.assertEqual(migrate(), "a b")
         with self.assertLogs("pgqueue", "WARNING") as logs:
             self.assertEqual(migrate(SCHEDULES={"a": DAILY}, LIMITS={"k": {"CAPACITY": 1}}, RELEASE=1), "a b")
         self.assertEqual(len(logs.records), 2)
         self.assertEqual(migrate(SCHEDULES={"b": DAILY}, RELEASE=3), "b")
-        self.assertIsNone(migrate(SCHEDULES={}, RELEASE=4))
+        with self.assertLogs("pgqueue", "WARNING"):
+            self.assertEqual(migrate(RELEASE=2), "b")
+        self.assertIsNone(migrate(RELEASE=4))
+
+    def test_deleting_the_option_ends_its_schedules(self) -> None:
+        sql("""select pgqueue.declare_schedule('theirs', '{"task_name": "x"}', '@daily', owner => 'script')""")
+        for without in {}, {"SCHEDULES": None}, {"SCHEDULES": {}}:
+            self.assertEqual([migrate(SCHEDULES={"a": DAILY}), migrate(**without)], ["a theirs", "theirs"])
 
     def test_omitted_limit_is_kept(self) -> None:
         for limit, release, stored in [

@@ -1,13 +1,15 @@
 """Schedules and limits that differ between the settings and the database."""
 
 from contextlib import closing
+from functools import partial
 from io import StringIO
 from unittest.mock import patch
 
 from django.core.checks import run_checks
-from django.core.management import call_command
+from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TransactionTestCase, tag
+from pgqueue.django.schema import apply_declarations
 from support import options, sql
 
 DAILY = {"TASK": "shop.tasks.echo", "CRON": "0 7 * * *"}
@@ -46,7 +48,8 @@ class Differences(TransactionTestCase):
         )
         with self.settings(SILENCED_SYSTEM_CHECKS=["pgqueue.W003"]):
             self.assertEqual(work(**NEW), "")
-        self.assertEqual((check(**OLD), check(), check(LIMITS={"other": {}})), ([], [], []))
+        self.assertEqual((check(**OLD), check(**OLD | {"LIMITS": {"other": {}}})), ([], []))
+        self.assertRegex(work(), r"W003\) SCHEDULES.*'a' is still stored")
         self.assertEqual(len(check(SCHEDULES={}, LIMITS={"k": {}})), 2)
 
         with options(**NEW), patch("sys.argv", ["manage.py", "migrate"]):
@@ -94,6 +97,18 @@ class Differences(TransactionTestCase):
         with options(**NEW), patch.dict(connection.settings_dict["OPTIONS"], assume_role=role), closing(connection):
             call_command("check", database=["default"], fail_level="WARNING", stderr=(out := StringIO()))
         self.assertRegex(out.getvalue(), r"(?s)I001\) LIMITS.*grant_reader.*I001\) SCHEDULES.*grant_worker")
+
+    def test_a_role_needs_a_grant_only_for_what_the_settings_declare(self) -> None:
+        role = connection.settings_dict["NAME"] + " stranger"
+        sql(f'create role "{role}"')
+        self.addCleanup(sql, f'drop role "{role}"')
+        connection.close()
+        apply = partial(apply_declarations, "default", plan=[])  # the other apps' receivers would need grants
+        with patch.dict(connection.settings_dict["OPTIONS"], assume_role=role), closing(connection):
+            apply()
+            self.assertEqual(check(), [])
+            with options(**NEW):
+                self.assertRaisesMessage(CommandError, "grant_producer", apply)
 
     def test_invalid_schedule_does_not_stop_a_worker(self) -> None:
         self.assertIn("could not be compared", work(SCHEDULES={"a": DAILY | {"CRON": "@every never"}}))

@@ -25,7 +25,7 @@ RESTART = """select count(pg_terminate_backend(pid, 60000)) from pg_stat_activit
 
 
 def enqueue_somewhere(task: Any, draw: random.Random) -> None:
-    """Half of the tasks use a thread of asyncio or asgiref."""
+    """Half of the tasks use an executor's thread."""
     route, async_route = draw.choice(list(leftovers.ROUTES)), draw.choice(list(leftovers.ASYNC_ROUTES))
     if isinstance(task, int):
         own, other = (

@@ -1,9 +1,11 @@
 """L42 and L43 in threads other than the task's own. tests/test_threads.py has the rules that both workers share."""
 
 import sys
+from threading import Thread
+from typing import Any
 from unittest.mock import patch
 
-from django.db import connection, connections, transaction
+from django.db import connection, transaction
 from django.test import TransactionTestCase, tag
 from shop import leftovers, threads
 from shop.models import Order
@@ -14,7 +16,6 @@ class SessionsOfThreads(TransactionTestCase):
     def setUp(self) -> None:
         self.enterContext(options(MAX_ATTEMPTS=1))
         self.enterContext(patch.object(sys, "unraisablehook", lambda _: None))  # of the leftovers
-        self.addCleanup(lambda: threads.executor.submit(connections.close_all).result())
         self.addCleanup(leftovers.kept.clear)
 
     def errors(self, *results: object) -> list[str]:
@@ -41,22 +42,24 @@ class SessionsOfThreads(TransactionTestCase):
         result.refresh()
         self.assertEqual(result.return_value, "locked")
 
-    def after(self, kind: str, close: bool) -> tuple[str, int]:
-        """Returns the error and the rows of a task that follows a leftover in the project's executor."""
+    def after(self, kind: str, task: Any) -> tuple[str, int]:
+        """Returns the error and the rows of a task that follows a leftover in a thread of the project."""
         Order.objects.get_or_create(pk=-1)  # for the iterator
-        _, error = self.errors(*(threads.in_executor.enqueue(*args, close) for args in [("leave", kind), ("write", 1)]))
+        _, error = self.errors(task.enqueue("leave", kind), task.enqueue("write", 1))
         self.assertFalse(leftovers.kept)
         return error, Order.objects.filter(pk=1).delete()[0]
 
-    def test_a_block_that_a_leftover_aborts_in_the_projects_executor_fails(self) -> None:
-        error, rows = self.after("iterator_from_atomic", close=False)
+    def test_a_block_that_a_leftover_aborts_in_the_projects_thread_fails(self) -> None:
+        (thread := Thread(target=threads.serve)).start()
+        self.addCleanup(thread.join)
+        self.addCleanup(threads.requests.put, None)
+        error, rows = self.after("iterator_from_atomic", threads.in_own_thread)
         aborts = connection.Database.__name__ == "psycopg"  # psycopg2 knows that the cursor's transaction has ended
         self.assertEqual(("rolled back after an earlier error" in error, rows), (aborts, 0 if aborts else 1))
 
-    @tag("slow")
-    def test_the_projects_executor_is_safe_if_it_closes_its_connections(self) -> None:
+    def test_a_leftover_in_the_projects_executor_does_not_reach_the_next_task(self) -> None:
         for kind in "iterator_from_atomic", "suspended_atomic":
-            self.assertEqual(self.after(kind, close=True), ("", 1))
+            self.assertEqual(self.after(kind, threads.in_executor), ("", 1))
 
     def test_writes_in_a_block_that_is_left_open_fail_their_task(self) -> None:
         tasks = threads.write_after_a_suspended_atomic, threads.write_after_a_suspended_atomic_async

@@ -5,6 +5,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from datetime import timedelta
+from functools import partial
 from http.client import HTTPConnection
 from io import StringIO
 from threading import Timer
@@ -12,6 +13,7 @@ from unittest.mock import patch
 
 import pgqueue
 from api import MODULE, SUCCESSFUL, TaskResult, default_task_backend, task_finished, task_started
+from django.conf import settings
 from django.core.management import CommandError, call_command
 from django.db import IntegrityError, connection
 from django.test import TestCase, TransactionTestCase, tag
@@ -77,6 +79,7 @@ class Running:
         self.finish(result := tasks.create_async.enqueue(5))
         self.assertEqual((result.return_value, Order.objects.get().pk), ([5, 7], 5))
 
+    @options(QUEUE_ORDER="strict")
     def test_order(self) -> None:
         started = received(self, task_started)
         for priority in 0, -5, 5:
@@ -162,11 +165,24 @@ class Worker(Running, TransactionTestCase):
             pgqueue.enqueue(connection, "shop.tasks.echo", payload)
         found = pgqueue.enqueue(connection, "shop.jobs.elsewhere")
         drain()
-        self.assertEqual(
-            sql("select count(distinct task_id) from pgqueue.attempt where error_type ~ 'InvalidTask'"), 13
-        )
+        self.assertEqual(sql("select count(distinct task_id) from pgqueue.attempt where error_type ~ 'InvalidTask'"), 3)
+        self.assertEqual(sql("select count(*) from pgqueue.task where status = 'READY' and attempt = 0"), 10)
         self.assertEqual((Order.objects.count(), "shop.script" in sys.modules), (0, False))
         self.assertEqual(default_task_backend.get_result(found.task_id).return_value, "found")
+
+    def test_an_unknown_task_keeps_its_attempts_for_a_worker_that_knows_it(self) -> None:
+        started = received(self, task_started)
+        task_id = pgqueue.enqueue(connection, "shop.tasks.newer", max_attempts=1).task_id
+        run_now = partial(sql, "select count(*) from pgqueue.run_now(array[%s::uuid])", task_id)
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            for _ in range(2):
+                drain()
+                run_now()
+        self.assertEqual((sum("shop.tasks.newer" in line for line in logs.output), started), (1, []))
+        with patch.object(tasks, "newer", tasks.echo, create=True):
+            drain()
+            result = default_task_backend.get_result(task_id)
+        self.assertEqual((result.status, result.attempts, result.errors), (SUCCESSFUL, 1, []))
 
     @options(TIMEOUT=0.05, MAX_ATTEMPTS=1)
     def test_timeout_cancels_a_coroutine(self) -> None:
@@ -216,7 +232,6 @@ class Worker(Running, TransactionTestCase):
         long.refresh()
         self.assertEqual((worker.returncode, long.return_value, Order.objects.count()), (0, "done", 1))
 
-    @options(QUEUE_ORDER="rotate")
     def test_rotation(self) -> None:
         started = received(self, task_started)
         for _ in range(30):
@@ -227,7 +242,9 @@ class Worker(Running, TransactionTestCase):
         self.assertIn("from mail, default in rotation,", out.getvalue())
 
     def test_start_up_lines(self) -> None:
-        call_command("pgqueue_worker", drain=True, stdout=(out := StringIO()), stderr=out)
+        strict = settings.TASKS["default"] | {"OPTIONS": {"QUEUE_ORDER": "strict"}}
+        with self.settings(TASKS=settings.TASKS | {"default": strict}):
+            call_command("pgqueue_worker", drain=True, stdout=(out := StringIO()), stderr=out)
         self.assertRegex(out.getvalue(), r"mail, default in strict order.*\nTASKS\['second'\] shares a queue")
 
     def test_arguments(self) -> None:

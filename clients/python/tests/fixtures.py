@@ -13,12 +13,14 @@ from uuid import uuid4
 import django.conf
 
 import worker as pgqueue
+from worker import kept_sessions
 from worker.connector import parse
 
 URL = os.environ["DATABASE_URL"]
 PATIENCE = 60  # seconds
 long = unittest.skipUnless(os.environ.get("PGQUEUE_TEST_LONG") == "1", "long: set PGQUEUE_TEST_LONG=1")
 logging.getLogger("pgqueue").addHandler(logging.NullHandler())
+kept_sessions.MAX_IDLE = 10 * PATIENCE  # so that reuse does not depend on the machine's speed
 
 
 def configure_django():

@@ -6,7 +6,7 @@ import os
 import random
 import threading
 from collections import deque
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 
 from asgiref.sync import async_to_sync, sync_to_async
@@ -15,6 +15,7 @@ TASKS = 2000 if os.environ.get("PGQUEUE_TEST_LONG") == "1" else 150  # that writ
 SEED = int(os.environ.get("PGQUEUE_TEST_SEED", 1))
 ROWS = "select generate_series(1, 100000)"
 kept = deque()  # a function that uses each leftover, and has the last reference to it
+executor = ThreadPoolExecutor(4)  # the project's
 
 
 class Failed(Exception):
@@ -150,11 +151,12 @@ def in_own_thread(function):
     return future.result()
 
 
-# The ways in which a coroutine, or a plain function, reaches a thread of asyncio or asgiref. None closes a connection.
+# The ways in which a coroutine, or a plain function, reaches an executor's thread. None closes a connection.
 ASYNC_ROUTES = {route.__name__: route for route in (to_thread, default_executor, any_thread, orm_thread)}
 ROUTES = {
     "run orm_thread": lambda function: asyncio.run(orm_thread(function)),
     "run to_thread": lambda function: asyncio.run(to_thread(function)),
     "async_to_sync any_thread": lambda function: async_to_sync(any_thread)(function),
     "own thread": in_own_thread,
+    "own executor": lambda function: executor.submit(function).result(),
 }

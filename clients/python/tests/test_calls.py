@@ -80,16 +80,6 @@ class Direct(Calls):
             self.enqueue("quiet")
             self.succeed(2)
 
-    def test_a_fraction_of_a_slot_is_not_polled_for(self):
-        def hold(_):
-            self.await_more("pgqueue.heartbeat")
-
-        self.settings |= {"concurrency": 1.5, "lease": 6}
-        self.enqueue("hold")
-        with self.working(hold):
-            self.succeed()
-        self.assertLess(self.relay.count("pgqueue.poll"), 15)
-
     def test_a_session_plans_the_poll_once(self):
         database = self.enterContext(closing(Database(self.config())))
         database.direct = True

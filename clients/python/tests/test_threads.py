@@ -1,32 +1,23 @@
-"""L42: Django's connections in the threads of asyncio and asgiref belong to one task."""
+"""L42: Django's connections in the threads of executors belong to one task."""
 
 import asyncio
-import math
 import select
 import threading
 import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
-from contextvars import Context
 from functools import partial
 from itertools import product
-from time import monotonic
 from unittest.mock import Mock, patch
 
-from asgiref.sync import SyncToAsync, sync_to_async
+from asgiref.sync import sync_to_async
 from django.db import DataError, OperationalError, connections, transaction
-from psycopg import Connection
 from psycopg.sql import SQL
-from psycopg_pool import PoolTimeout
 
 import leftovers
 import worker as pgqueue
 from fixtures import PATIENCE, Queue, configure_django
 from worker.loop import in_thread
-from worker.patches import pool_overflow
-from worker.patches.django_reuse import blocks_others
-from worker.patches.executors import wrap_orm_executor
-from worker.shared_threads import EXECUTOR_SIZE
 from worker.statements import MAX_DEFERRED, STRING_OR_COMMENT, Statements
 
 WAITING = "select count(*) from pg_locks where locktype = 'advisory' and objid = %s and not granted"
@@ -113,26 +104,24 @@ class Threads(Queue):
         with self.working(orm):
             pids = {pid for _ in range(3) for pid in self.run_task("orm")}
         self.assertEqual(len(pids), 1)
-        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(fan_out):
+        with self.working(fan_out):
             pids |= {pid for _ in range(5) for pid in self.run_task("fan_out")}
-        self.assertLessEqual(len(pids), 2 + EXECUTOR_SIZE)
+        self.assertLessEqual(len(pids), 2 + ThreadPoolExecutor()._max_workers)
         connections["pooled"].close_pool()
         self.eventually(lambda: not self.alive(pids))
 
-    def test_a_burst_leaves_a_limited_number_of_sessions(self):
-        async def main():
-            pid = await sync_to_async(fetch)()
-            together.wait(PATIENCE)
-            return pid
+    def test_idle_sessions_are_limited_for_all_databases_together_and_then_close(self):
+        def handler(task):
+            return fetch(alias=task.payload)
 
-        def handler(_):
-            return asyncio.run(main())
-
-        together = threading.Barrier(2)
-        with patch("worker.shared_threads.MAX_HELD", 1), self.working(handler):
-            pids = {self.result(task_id) for task_id in [self.enqueue("handler") for _ in range(2)]}
-            self.assertEqual(len(pids), 2)
-            self.eventually(lambda: self.alive(pids) == 1)
+        tenants = dict.fromkeys("abc", connections.settings["default"])
+        self.enterContext(patch.dict(connections.settings, tenants))
+        with patch("worker.kept_sessions.MIN_LIMIT", 1), self.working(handler):
+            first, *others = [self.run_task("handler", alias) for alias in tenants]
+            self.eventually(lambda: not self.alive([first]))
+            with patch("worker.kept_sessions.MAX_IDLE", 0.01):
+                self.assertEqual([self.run_task("handler", alias) for alias in "bc"], others)
+            self.eventually(lambda: not self.alive(others))
 
     def test_the_applications_loop_keeps_its_own_connections(self):
         async def handler(_):
@@ -169,11 +158,7 @@ class Threads(Queue):
 
         key, unlocked = self.value("select pg_backend_pid()"), []
         unlock = f"select pg_advisory_unlock_shared({key})"
-        fresh = self.enterContext(ThreadPoolExecutor(1))  # as in a process that has run no task yet
-        self.enterContext(patch.object(SyncToAsync, "single_thread_executor", fresh))
-        wrap_orm_executor.cache_clear()
-        self.addCleanup(wrap_orm_executor.cache_clear)
-        with patch("worker.shared_threads.MAX_HELD", 1), self.working(handler, lifespan=lifespan):
+        with self.working(handler, lifespan=lifespan):
             self.assertEqual(self.run_task("handler"), [False, False])
         self.assertEqual(unlocked, [True, True])
 
@@ -190,7 +175,7 @@ class Threads(Queue):
             self.eventually(lambda: results)
         self.assertEqual(results, [1, 1])
 
-    def test_the_lifespan_can_listen_and_use_the_pool_object(self):
+    def test_the_lifespan_can_listen(self):
         def is_readable():
             return bool(select.select([session], [], [], PATIENCE)[0])
 
@@ -201,7 +186,6 @@ class Threads(Queue):
         @asynccontextmanager
         async def lifespan():
             nonlocal session
-            await sync_to_async(lambda: connections["pooled"].pool.open(wait=True))()
             session = await sync_to_async(listen)()
             self.value("select pg_notify(%s, '')", self.namespace)
             results.extend([is_readable(), await sync_to_async(is_readable)()])
@@ -229,274 +213,70 @@ class Threads(Queue):
         with self.working(handler, lifespan=lifespan):
             self.assertEqual([self.run_task("handler") for _ in range(2)], [[True, False]] * 2)
 
-    def test_to_thread_uses_the_pool_while_it_has_a_free_connection(self):
-        def look():
-            return fetch(alias="pooled"), connections["pooled"].pool.max_size
-
-        def direct(_):
-            return look()
-
-        async def coroutine(_):
-            return await asyncio.to_thread(look)
-
-        def plain(task):
-            return asyncio.run(coroutine(task))
-
-        with self.working(direct, coroutine, plain):
-            expected = self.run_task("direct")
-            self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], [expected] * 2)
-
-    def test_a_pool_that_another_call_is_using_stays_a_limit(self):
-        async def overlap(lock_through):
-            def slow():
-                with closing(connections["pooled"]):
-                    fetch(alias="pooled")
-                    fetch(f"select pg_advisory_xact_lock({key})", lock_through)
-
-            def has_asked_again():
-                return pool.get_stats().get("requests_num", 0) > 4
-
-            self.value("select pg_advisory_lock(%s)", key)
-            first = asyncio.create_task(asyncio.to_thread(slow))
-            await in_thread(lambda: self.eventually(lambda: self.value(WAITING, key)))
-            pool.pop_stats()
-            with patch.object(pool_overflow, "WAIT", 0.01):  # not earlier, or the first call could miss the pool
-                second = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
-                await in_thread(lambda: self.eventually(lambda: second.done() or has_asked_again()))
-            has_waited = not second.done()
-            self.value("select pg_advisory_unlock(%s)", key)
-            await asyncio.gather(first, second)
-            return has_waited
-
-        async def coroutine(_):
-            return await overlap("default")  # the pool's connection is idle, as during an HTTP call
-
-        def plain(_):
-            return asyncio.run(overlap("pooled"))
-
-        key, pool = self.value("select pg_backend_pid()"), connections["pooled"].pool
-        pool.open(wait=True)
-        for handler in coroutine, plain:
-            for max_wait in PATIENCE, 0.02:  # a call that has taken longer than that no longer makes the pool busy
-                waits = patch.multiple(pool_overflow, WAIT=10, MAX_WAIT=max_wait)
-                with self.subTest(handler.__name__, max_wait=max_wait), waits, self.working(handler):
-                    self.assertEqual(self.run_task(handler.__name__), max_wait == PATIENCE)
-
-    def test_a_pool_whose_connection_has_just_come_back_stays_a_limit(self):
-        def getconn(timeout=None):
-            if timeout and not passed_over:  # the connection goes to a thread that has waited longer
-                pool.putconn(original())
-                passed_over.append(True)
-                raise PoolTimeout
-            return original(timeout)
-
-        def direct(_):
+    def test_the_pool_limits_the_calls_of_executors_but_not_their_tasks(self):
+        def use(_=None):
             return fetch(alias="pooled")
 
         async def coroutine(_):
-            return await asyncio.to_thread(fetch, alias="pooled")
+            return await sync_to_async(use)(), await asyncio.gather(*(asyncio.to_thread(use) for _ in range(4)))
 
-        pool, passed_over = connections["pooled"].pool, []
-        original, pool.getconn = pool.getconn, getconn
-        with patch.object(pool_overflow, "WAIT", PATIENCE), self.working(direct, coroutine):
-            self.assertEqual([self.run_task("coroutine"), passed_over], [self.run_task("direct"), [True]])
-
-    def test_a_session_beyond_the_pool_does_not_make_it_busy(self):
-        def meet():
-            pid = fetch(alias="pooled")
-            together.wait(PATIENCE)
-            return pid
-
-        async def handler(_):
-            await sync_to_async(fetch)(alias="pooled")
-            return len(set(await asyncio.gather(asyncio.to_thread(meet), after_first(asyncio.to_thread(meet)))))
-
-        async def after_first(call):
-            await in_thread(lambda: self.eventually(lambda: together.n_waiting))
-            return await call
-
-        together = threading.Barrier(2)
-        (pool := connections["pooled"].pool).open(wait=True)
-        pool.timeout = 2 * PATIENCE
-        with patch.multiple(pool_overflow, WAIT=0.01, MAX_WAIT=2 * PATIENCE), self.working(handler):
-            self.assertEqual(self.run_task("handler"), 2)
-
-    def test_a_busy_pool_overflows_before_a_call_would_time_out(self):
-        def outer(loop):
-            pid = fetch(alias="pooled")
-            with patch.object(connections["pooled"].pool, "timeout", 0.2):
-                inner = asyncio.run_coroutine_threadsafe(asyncio.to_thread(fetch, alias="pooled"), loop)
-                return inner.result(PATIENCE) != pid
-
-        async def handler(_):
-            return await asyncio.to_thread(outer, asyncio.get_running_loop())
-
-        connections["pooled"].pool.open(wait=True)
-        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
-            self.assertTrue(self.run_task("handler"))
-
-    def test_a_connection_that_stays_with_its_task_between_calls_does_not_make_the_pool_busy(self):
-        async def handler(_):
-            cursor = await asyncio.to_thread(lambda: connections["pooled"].cursor())
-            other = self.enqueue("second")
-            await in_thread(lambda: self.eventually(lambda: self.has_ended(other)))
-            await asyncio.to_thread(cursor.close)
-            return self.state(other)
-
-        async def second(_):
-            await asyncio.to_thread(fetch, alias="pooled")
-
-        (pool := connections["pooled"].pool).open(wait=True)
-        pool.timeout = 2 * PATIENCE
-        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler, second):
-            self.assertEqual(self.run_task("handler"), "SUCCESSFUL 1")
-
-    def test_connecting_beyond_the_pool_counts_toward_its_timeout(self):
-        def now():
-            return monotonic() + sum(skipped)
-
-        def silent(*_, connect_timeout, **__):
-            skipped.append(connect_timeout)
-            raise Connection.OperationalError("connection timeout expired")
-
-        async def handler(_):
-            await sync_to_async(fetch)(alias="pooled")
-            with patch.multiple(pool := connections["pooled"].pool, connection_class=Mock(connect=silent), timeout=20):
-                start = now()
-                with self.assertRaises(OperationalError):
-                    await asyncio.to_thread(fetch, alias="pooled")
-                return (now() - start) / pool.timeout
-
-        skipped = []
-        with patch.multiple(pool_overflow, WAIT=0.01, monotonic=now), self.working(handler):
-            self.assertAlmostEqual(self.run_task("handler"), 1, delta=0.5)
-
-    def test_the_first_timeout_of_the_pool_is_logged_with_the_size_to_choose(self):
-        def handler(_):
-            fetch(alias="pooled")
-            with patch.object(connections["pooled"].pool, "timeout", 0.01), ThreadPoolExecutor(1) as executor:
-                executor.submit(fetch, alias="pooled").result()
-
-        with self.working(handler), self.assertLogs("pgqueue", "WARNING") as logs:
-            for _ in range(2):
-                self.enqueue("handler", max_attempts=1)
-                self.assertIsInstance(self.outcome()[1], OperationalError)
-        [advice] = [line for line in logs.output if "max_size" in line]
-        self.assertRegex(advice, r"DATABASES\['pooled'\].* at least 3.* CONCURRENCY=2")
-
-    def test_calls_beyond_the_pool_share_a_limited_number_of_sessions_until_the_worker_stops(self):
-        def use():
-            left = fetch("select coalesce(current_setting('app.left', true), '')", "pooled")
-            fetch("select set_config('app.left', 'behind', false)", "pooled")
-            return left or fetch(alias="pooled")
-
-        async def handler(_):
-            await sync_to_async(fetch)(alias="pooled")  # the pool's only connection
-            return list(set(await asyncio.gather(*(asyncio.to_thread(use) for _ in range(3)))))
-
-        with patch.multiple(pool_overflow, WAIT=0.01, LIMIT=1, MAX_IDLE=math.inf), self.working(handler):
-            [first] = self.run_task("handler")
-            self.assertEqual(self.run_task("handler"), [first])
-            self.value("select pg_terminate_backend(%s, %s)", first, PATIENCE * 1000)
-            [second] = self.run_task("handler")
-        self.eventually(lambda: not self.alive([second]))
-
-    def test_to_thread_keeps_waiting_for_the_pool_if_the_server_allows_no_more_connections(self):
-        def refuse(*_, **__):
-            refused.set()
-            raise Connection.OperationalError("too many connections for role")
-
-        async def handler(_):
-            pid = await sync_to_async(fetch)(alias="pooled")
-            with patch.object(connections["pooled"].pool, "connection_class", Mock(connect=refuse)):
-                call = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
-                await asyncio.to_thread(refused.wait, PATIENCE)
-                await sync_to_async(connections.close_all)()
-                return await call == pid
-
-        refused = threading.Event()
-        with self.working(handler), self.assertLogs("pgqueue", "WARNING") as logs:
-            self.assertTrue(self.run_task("handler"))
-        self.assertIn("too many connections for role", "".join(logs.output))
-
-    def test_the_overflow_closes_once_the_pool_suffices_or_is_closed(self):
-        async def once(_):
-            return await asyncio.to_thread(fetch, alias="pooled")
-
-        async def twice(task):
-            return await sync_to_async(fetch)(alias="pooled"), await once(task)
-
-        with patch.multiple(pool_overflow, WAIT=0.01, MAX_IDLE=math.inf), self.working(once, twice):
-            pooled, extra = self.run_task("twice")
-            self.assertEqual(self.run_task("once"), pooled)
-            with patch.object(pool_overflow, "MAX_IDLE", 0.01):
-                self.eventually(lambda: not self.alive([extra]))
-            both = self.run_task("twice")
-            connections["pooled"].close_pool()
-            self.eventually(lambda: not self.alive(both))
-
-    def test_the_overflow_obeys_max_lifetime(self):
-        async def handler(_):
-            await sync_to_async(fetch)(alias="pooled")
-            with patch.object(connections["pooled"].pool, "max_lifetime", 0):
-                return len({await asyncio.to_thread(fetch, alias="pooled") for _ in range(2)})
-
-        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
-            self.assertEqual(self.run_task("handler"), 2)
-
-    def test_a_full_overflow_reports_the_pools_whole_timeout(self):
-        async def handler(_):
-            await sync_to_async(fetch)(alias="pooled")
-            with patch.object(connections["pooled"].pool, "timeout", 0.2):
-                try:
-                    await asyncio.to_thread(fetch, alias="pooled")
-                except OperationalError as error:
-                    return str(error)
-
-        with patch.object(pool_overflow.Overflow, "_open", return_value=None), self.working(handler):
-            self.assertIn("after 0.20 sec", self.run_task("handler"))
-
-    def test_a_pool_with_max_waiting_does_not_overflow(self):
-        async def handler(_):
-            pid = await sync_to_async(fetch)(alias="pooled")
-            with patch.object(connections["pooled"].pool, "max_waiting", 1):
-                call = asyncio.create_task(asyncio.to_thread(fetch, alias="pooled"))
-                await asyncio.wait([call], timeout=0.3)
-                await sync_to_async(connections.close_all)()
-                return await call == pid
-
-        with patch.object(pool_overflow, "WAIT", 0.01), self.working(handler):
-            self.assertTrue(self.run_task("handler"))
-
-    def test_a_session_beyond_the_pool_connects_as_the_pool_does(self):
-        class Custom(Connection):
-            @classmethod
-            def connect(cls, *args, **params):
-                return super().connect(*args, **params | {"application_name": "custom"})
-
-        def pool(connection):
-            if found := original.fget(connection):
-                found.kwargs["application_name"] = "custom"
-            return found
-
-        async def coroutine(_):
-            await sync_to_async(fetch)(alias="pooled")
-            return await asyncio.to_thread(fetch, "show application_name", "pooled")
-
-        def plain(task):
-            fetch(alias="pooled")
+        def under_run(task):
             return asyncio.run(coroutine(task))
 
-        pooled = connections["pooled"]
-        original = type(pooled).pool
-        changes = {
-            "class": patch.dict(pooled.settings_dict["OPTIONS"]["pool"], connection_class=Custom),
-            "engine": patch.object(type(pooled), "pool", property(pool)),
-        }
-        for name, change in changes.items():
-            pooled.close_pool()
-            with self.subTest(name), change, self.working(coroutine, plain):
-                self.assertEqual([self.run_task("coroutine"), self.run_task("plain")], ["custom"] * 2)
+        def plain(_):
+            with ThreadPoolExecutor(2) as executor:
+                return use(), list(executor.map(use, range(4)))
+
+        pooled = use()
+        connections["pooled"].close()
+        with self.working(coroutine, under_run, plain):
+            for name in "coroutine", "under_run", "plain":
+                own, calls = self.run_task(name)
+                self.assertEqual((own == pooled, calls), (False, [pooled] * 4), name)
+
+    def test_a_call_that_holds_the_whole_pool_can_wait_for_another(self):
+        def outer():
+            return fetch(alias="pooled") != executor.submit(fetch, alias="pooled").result()
+
+        def handler(_):
+            return executor.submit(outer).result()
+
+        with ThreadPoolExecutor(2) as executor, self.working(handler):
+            self.assertTrue(self.run_task("handler"))
+
+    def test_an_executor_of_one_thread_keeps_its_session_until_that_thread_ends(self):
+        def handler(_):
+            pids = []
+            for _ in range(4):
+                with ThreadPoolExecutor(1) as brief:
+                    pids.append([each.submit(fetch, alias="pooled").result() for each in (brief, lasting, brief)])
+            return pids
+
+        with ThreadPoolExecutor(1) as lasting, self.working(handler):
+            first, between, second = zip(*self.run_task("handler"), strict=True)
+        self.assertEqual((first, len(set(between)), len({*first, *between})), (second, 1, 3))
+
+    def test_concurrent_calls_leave_only_the_first_session_with_their_owner(self):
+        def meet(is_last):
+            pid = fetch()
+            together.wait(PATIENCE)
+            if is_last:
+                self.eventually(lambda: calls[-1].done())
+            return pid
+
+        @asynccontextmanager
+        async def lifespan():
+            first = await asyncio.to_thread(fetch)
+            calls.append(asyncio.create_task(asyncio.to_thread(meet, True)))
+            await in_thread(lambda: self.eventually(lambda: together.n_waiting))
+            calls.append(asyncio.create_task(asyncio.to_thread(meet, False)))
+            pids.extend([first, *await asyncio.gather(*calls), await asyncio.to_thread(fetch)])
+            yield
+
+        together, calls, pids = threading.Barrier(2), [], []
+        with self.working(print, lifespan=lifespan):
+            self.eventually(lambda: pids and self.alive(pids) == 1)
+        self.assertEqual([pid == pids[0] for pid in pids], [True, True, False, True])
 
     def test_to_thread_replaces_a_session_that_died_between_calls_as_the_pool_would(self):
         async def handler(_):
@@ -567,21 +347,6 @@ class Threads(Queue):
 
         with self.working(handler):
             self.assertEqual(self.run_task("handler"), 1)
-
-    def test_a_call_takes_over_another_tasks_session_unless_that_is_in_use(self):
-        async def first(task):
-            iterator = rows() if task.payload else iter([1, 2, 3])
-            pid = await asyncio.to_thread(lambda: next(iterator) and fetch())
-            other = self.enqueue("second")
-            await in_thread(lambda: self.eventually(lambda: self.has_ended(other)))
-            return pid == pids.pop(), await asyncio.to_thread(list, iterator)
-
-        async def second(_):
-            pids.append(await asyncio.to_thread(fetch))
-
-        pids = []
-        with patch("worker.shared_threads.MAX_HELD", 1), self.working(first, second):
-            self.assertEqual([self.run_task("first", reads) for reads in (0, 1)], [[True, [2, 3]], [False, [2, 3]]])
 
     def test_a_call_that_outlives_its_task_keeps_its_connection_until_it_returns(self):
         def slow():
@@ -669,71 +434,43 @@ class Threads(Queue):
             released.set()
             await sync_to_async(block.__exit__)(None, None, None)
 
-        def handler(_):
+        def under_run(_):
             asyncio.run(hold())
 
+        def in_executor(task):
+            with ThreadPoolExecutor() as executor:
+                executor.submit(under_run, task).result()
+
         key, released = self.value("select pg_backend_pid()"), threading.Event()
-        with self.working(handler):
-            for _ in range(2):
-                self.enqueue("handler", max_attempts=1)
-            self.assertEqual([self.outcome() for _ in range(2)], [("SUCCESSFUL", None)] * 2)
+        with self.working(under_run, in_executor):
+            for name in "under_run", "in_executor":
+                released.clear()
+                for _ in range(2):
+                    self.enqueue(name, max_attempts=1)
+                self.assertEqual([self.outcome() for _ in range(2)], [("SUCCESSFUL", None)] * 2)
 
-    def test_a_call_that_is_still_queued_in_asgirefs_thread_stays_in_its_tasks_transaction(self):
-        async def main():
-            block, queued, free = transaction.atomic(), threading.Event(), threading.Event()
-            enter = asyncio.create_task(sync_to_async(lambda: queued.wait(PATIENCE) and block.__enter__())())
-            await asyncio.sleep(0)
-            Context().run(SyncToAsync.single_thread_executor.submit, free.wait, PATIENCE)  # as another task would
-            early = asyncio.create_task(sync_to_async(fetch)())
-            await asyncio.sleep(0)
-            queued.set()
-            await enter
-            pids = {await sync_to_async(lambda: free.set() or fetch())(), await early}
-            await sync_to_async(block.__exit__)(None, None, None)
-            return len(pids)
+    def test_an_async_task_ends_after_the_thread_sensitive_calls_that_it_has_abandoned(self):
+        def slow():
+            started.set()
+            self.eventually(lambda: events)
+            fetch()
+            events.append("call")
 
-        def handler(_):
-            return asyncio.run(main())
+        async def handler(_):
+            call = asyncio.create_task(sync_to_async(slow)())
+            await in_thread(lambda: started.wait(PATIENCE))
+            call.cancel()
+            events.append("handler")
 
-        with self.working(handler):
-            self.assertEqual(self.run_task("handler"), 1)
+        @contextmanager
+        def hook(_):
+            yield
+            events.append("task")
 
-    def test_thread_sensitive_calls_of_all_tasks_share_one_thread(self):
-        def handler(_):
-            threads.add(asyncio.run(sync_to_async(threading.current_thread)()))
-
-        threads = {asyncio.run(sync_to_async(threading.current_thread)())}
-        with self.working(handler):
-            for _ in range(2):
-                self.run_task("handler")
-        self.assertEqual(len(threads), 1)
-
-    def test_a_queued_call_waits_for_asgirefs_thread_unless_its_task_holds_up_another(self):
-        def check(*args):
-            blocks = blocks_others(*args)
-            checked.set()
-            return blocks
-
-        async def main():
-            await sync_to_async(fetch)("select pg_advisory_lock(pg_backend_pid())")
-            Context().run(SyncToAsync.single_thread_executor.submit, free.wait, PATIENCE)
-            checked.clear()
-            cancelled, kept = (asyncio.create_task(note()) for _ in range(2))
-            self.assertTrue(await asyncio.to_thread(checked.wait, PATIENCE))
-            cancelled.cancel()
-            await asyncio.wait([cancelled])
-            await asyncio.sleep(0)  # the cancellation reaches the executor
-            free.set()
-            await kept
-
-        def handler(_):
-            asyncio.run(main())
-
-        checked, free, threads = threading.Event(), threading.Event(), []
-        note = sync_to_async(lambda: threads.append(threading.current_thread()))
-        with patch("worker.shared_threads.blocks_others", check), self.working(handler):
+        started, events = threading.Event(), []
+        with self.working(handler, hooks=[hook]):
             self.run_task("handler")
-        self.assertEqual(threads, [asyncio.run(sync_to_async(threading.current_thread)())])
+        self.assertEqual(events, ["handler", "call", "task"])
 
     def test_a_block_that_catches_an_error_fails_only_if_it_may_have_written(self):
         def handler(task):
@@ -792,10 +529,12 @@ class Threads(Queue):
         self.assertLess(tracemalloc.get_traced_memory()[1], len(sql))
         self.assertTrue(statements.wrote)
 
-    def test_the_applications_executor_keeps_its_connections(self):
+    def test_tasks_do_not_share_the_applications_connection_in_its_executor(self):
         def handler(_):
             return executor.submit(fetch).result()
 
         with ThreadPoolExecutor(1) as executor, self.working(handler):
-            self.assertEqual({self.run_task("handler") for _ in range(2)}, {executor.submit(fetch).result()})
+            first, own, second = self.run_task("handler"), executor.submit(fetch).result(), self.run_task("handler")
+            self.assertEqual((first, executor.submit(fetch).result()), (second, own))
+            self.assertNotEqual(first, own)
             executor.submit(connections.close_all)

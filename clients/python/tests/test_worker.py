@@ -108,8 +108,8 @@ class Around(Queue):
         with self.working(query, query_async):
             for name in ["query", "query_async"] * 2:
                 self.result(self.enqueue(name))
-            self.eventually(lambda: self.sessions("django") == 0)
             self.assertGreater(self.sessions(self.namespace), 0)
+        self.eventually(lambda: self.sessions("django") == 0)
         self.eventually(lambda: self.sessions(self.namespace) == 0 and set(threading.enumerate()) <= threads)
 
     def test_usage(self):

@@ -3,16 +3,18 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
+from queue import SimpleQueue
 
 from api import task
-from django.db import OperationalError, connections, transaction
+from django.db import OperationalError, connection, transaction
 
 from . import careless, leftovers
 from .models import Order
 from .tasks import query
 
 executor = ThreadPoolExecutor(1)
+requests, replies = SimpleQueue(), SimpleQueue()
 together = threading.Barrier(4)  # the size of Django's pool
 
 
@@ -37,15 +39,6 @@ async def overlap():
     await Order.objects.acount()
 
 
-def closing_connections(function, *args):
-    try:
-        return function(*args)
-    finally:
-        for connection in connections.all(initialized_only=True):
-            connection.close()
-            del connections[connection.alias]
-
-
 @task
 def skip_if_locked():
     with transaction.atomic(), suppress(OperationalError):
@@ -56,9 +49,27 @@ def skip_if_locked():
 
 
 @task
-def in_executor(name, argument, close):
-    function = {"leave": leave, "write": transaction.atomic(careless.create)}[name]
-    executor.submit(*([closing_connections] if close else []), function, argument).result()
+def in_executor(name, argument):
+    executor.submit({"leave": leave, "write": transaction.atomic(careless.create)}[name], argument).result()
+
+
+@task
+def in_own_thread(name, argument):
+    """The thread has a queue of its own, so the worker cannot tell one task's calls from another's."""
+    requests.put(({"leave": leave, "write": transaction.atomic(careless.create)}[name], argument))
+    if error := replies.get(timeout=60):
+        raise error
+
+
+def serve():
+    with closing(connection):
+        for function, argument in iter(requests.get, None):
+            try:
+                function(argument)
+            except Exception as error:
+                replies.put(error)
+            else:
+                replies.put(None)
 
 
 def leave(kind):

@@ -8,7 +8,6 @@ from uuid import UUID
 
 from django.core.checks import CheckMessage, register
 from django.core.exceptions import ImproperlyConfigured
-from django.db import connections
 
 from .advice import advising
 from .checks import check_backend
@@ -54,15 +53,10 @@ class PgqueueBackend(BaseBackend):
 
     @property
     def connection(self) -> Any:
-        name = self.config.database
-        if name not in connections:
-            raise ImproperlyConfigured(f"TASKS[{self.alias!r}] uses the database {name!r}, which is not in DATABASES.")
-        if (connection := connections[name]).vendor != "postgresql":
-            raise ImproperlyConfigured(f"TASKS[{self.alias!r}] uses the database {name!r}, which is not PostgreSQL.")
-        return connection
+        return self.config.connection
 
     def check(self, **kwargs: object) -> list[CheckMessage]:
-        return list(check_backend(self))
+        return list(check_backend(self.alias, self.options))
 
     def validate_task(self, task: Task) -> None:
         super().validate_task(task)

@@ -1,7 +1,6 @@
 """System checks of a backend's settings. They do not connect to the database."""
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from django.apps import apps
 from django.core.checks import CheckMessage, Error, Warning
@@ -15,27 +14,24 @@ from .lookup import find_defined_task, find_task
 from .options import Options
 from .request import check_keys
 
-if TYPE_CHECKING:
-    from .backend import PgqueueBackend
 
-
-def check_backend(backend: "PgqueueBackend") -> Iterator[CheckMessage]:
+def check_backend(alias: str, settings: object) -> Iterator[CheckMessage]:
     if not apps.is_installed(__package__):
-        yield Error(f"TASKS[{backend.alias!r}] needs {__package__!r} in INSTALLED_APPS.", id="pgqueue.E001")
+        yield Error(f"TASKS[{alias!r}] needs {__package__!r} in INSTALLED_APPS.", id="pgqueue.E001")
     try:
-        options = backend.config
+        options = Options(alias, settings)
     except ImproperlyConfigured as error:
         yield Error(str(error), id="pgqueue.E002")
         return
     try:
-        _ = backend.connection
+        _ = options.connection
     except ImproperlyConfigured as error:
         yield Error(str(error), hint="Name a PostgreSQL database in the option DATABASE.", id="pgqueue.E003")
     for path in options.hooks:
         try:
             import_string(path)
         except ImportError as error:
-            yield Error(f"HOOKS of TASKS[{backend.alias!r}]: {error}", id="pgqueue.E002")
+            yield Error(f"HOOKS of TASKS[{alias!r}]: {error}", id="pgqueue.E002")
     yield from check_tasks(options)
     yield from check_schedules(options)
 
@@ -55,7 +51,7 @@ def check_tasks(options: Options) -> Iterator[CheckMessage]:
 
 
 def check_schedules(options: Options) -> Iterator[CheckMessage]:
-    for name, entry in (options.schedules or {}).items():
+    for name, entry in options.schedules.items():
         option = f"SCHEDULES[{name!r}]"
         try:
             find_task(entry["task"])

@@ -35,7 +35,7 @@ def to_schedule(options: Options, name: str, entry: dict[str, Any]) -> Schedule:
 
 
 def owned_schedules(options: Options) -> tuple[str, list[Schedule]]:
-    entries = (options.schedules or {}).items()
+    entries = options.schedules.items()
     return f"django:{options.alias}", [to_schedule(options, name, entry) for name, entry in entries]
 
 
@@ -56,14 +56,13 @@ def why_ignored(connection: Any, options: Options, kind: str, names: list[str]) 
 
 
 def declare(connection: Any, options: Options) -> None:
-    """Applies all declarations or none. Without SCHEDULES, as in an earlier release's settings, it ends no schedule."""
+    """Applies all declarations or none."""
     outermost = connection.get_autocommit()
     with transaction.atomic(connection.alias), connection.cursor() as cursor:
         if outermost:  # replicas may migrate at the same time
             cursor.execute("set transaction isolation level read committed")
-        if options.schedules is not None:
-            owner, schedules = owned_schedules(options)
-            declare_schedules(connection, owner, schedules, release=options.release, namespace=options.namespace)
+        owner, schedules = owned_schedules(options)
+        declare_schedules(connection, owner, schedules, release=options.release, namespace=options.namespace)
         declare_limits(connection, options)
 
 

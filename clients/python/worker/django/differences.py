@@ -27,10 +27,10 @@ HINT = (
 def check_declarations(options: Options) -> Iterator[CheckMessage]:
     """Needs a current schema. A comparison that fails is reported, and stops neither a command nor a worker."""
     for option, declared, compare, grant in (
-        ("SCHEDULES", options.schedules is not None, compare_schedules, "grant_worker"),
-        ("LIMITS", bool(options.limits), compare_limits, "grant_reader"),
+        ("SCHEDULES", options.schedules, compare_schedules, "grant_worker"),
+        ("LIMITS", options.limits, compare_limits, "grant_reader"),
     ):
-        if not declared:
+        if not declared and option == "LIMITS":  # a migration keeps the limits that it does not name
             continue
         setting = f"{option} of TASKS[{options.alias!r}]"
         try:
@@ -38,6 +38,8 @@ def check_declarations(options: Options) -> Iterator[CheckMessage]:
             with separate_connection(options.database) as connection:
                 found = list(compare(connection, options))
         except Exception as error:
+            if lacks_grant(error) and not declared:
+                continue
             reason = f"the database role needs pgqueue.{grant}." if lacks_grant(error) else error
             yield Info(f"{setting} could not be compared with the database: {reason}", id="pgqueue.I001")
             continue

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
-from django.db import DEFAULT_DB_ALIAS
+from django.db import DEFAULT_DB_ALIAS, connections
 
 from ..arguments import as_boolean, as_integer, as_interval, as_text, as_texts, invalid
 from ..errors import InvalidArgumentError
@@ -154,12 +154,22 @@ class Options:
         self.unique_tasks: list[str] = found.get("unique_tasks") or []
         self.strict_keys = bool(found.get("strict_keys"))
         self.task_policies: dict[str, dict[str, Any]] = found.get("task_options") or {}
-        self.schedules: dict[str, dict[str, Any]] | None = found.get("schedules")
+        self.schedules: dict[str, dict[str, Any]] = found.get("schedules") or {}
         self.limits: dict[str, dict[str, Any]] = found.get("limits") or {}
-        self.has_declarations = self.schedules is not None or bool(self.limits)
+        self.has_declarations = bool(self.schedules or self.limits)
         self.release: int | None = found.get("release")
-        self.rotate = found.get("queue_order") == "rotate"
+        self.rotate = found.get("queue_order") != "strict"
         self._policy = {name: value for name, value in found.items() if name.upper() in POLICY}
+
+    @property
+    def connection(self) -> Any:
+        """This thread's connection to DATABASE."""
+        name = self.database
+        if name not in connections:
+            raise ImproperlyConfigured(f"TASKS[{self.alias!r}] uses the database {name!r}, which is not in DATABASES.")
+        if (connection := connections[name]).vendor != "postgresql":
+            raise ImproperlyConfigured(f"TASKS[{self.alias!r}] uses the database {name!r}, which is not PostgreSQL.")
+        return connection
 
     def policy(self, path: str) -> dict[str, Any]:
         return self._policy | self.task_policies.get(path, {})

@@ -10,12 +10,18 @@ from weakref import WeakKeyDictionary
 from django.utils.module_loading import import_string
 
 from ..aio import AsyncTask
+from ..errors import Snooze
+from ..notices import warn_once
 from ..outcome import UnstorableResult, outcome
 from ..task import Hook, Task
 from .backend import PgqueueBackend
-from .compat import TaskContext, TaskResult, normalize_json, task_finished, task_started
+from .compat import InvalidTask, TaskContext, TaskResult, normalize_json, task_finished, task_started
+from .compat import Task as Definition
 from .context import running
+from .lookup import find_task
 from .results import Stored, class_path, to_result
+
+MAX_PAUSE = 30  # seconds before a task that this worker does not know is offered again
 
 
 class Runner(ABC):
@@ -25,10 +31,10 @@ class Runner(ABC):
         self._started: WeakKeyDictionary[Task, Stored] = WeakKeyDictionary()
 
     def handle(self, run: Task) -> object:
-        """The handler for every task name. An unknown one fails the attempt, so that a newer worker can retry it."""
+        """The handler for every task name."""
         try:
-            stored = self._describe(run)
-            result = to_result(stored, self._backend.alias)
+            task, stored = find_or_leave(run), self._describe(run)
+            result = to_result(stored, self._backend.alias, task)
             self._started[run] = stored
             run._failure_level = logging.WARNING  # Django's own receiver of task_finished logs the ERROR
             task_started.send_robust(type(self._backend), task_result=result)
@@ -92,6 +98,15 @@ class Runner(ABC):
 
     @abstractmethod
     def _await(self, run: Task, coroutine: Any) -> object: ...
+
+
+def find_or_leave(run: Task) -> Definition:
+    """A worker cannot list the tasks that it could import, so it claims every name and snoozes the unknown ones."""
+    try:
+        return find_task(run.name)
+    except InvalidTask as error:
+        warn_once(run.name, f"leaving its tasks for another worker: {error}")
+        raise Snooze(min(run.lease_number**2, MAX_PAUSE)) from error  # short at first, because the task may expire
 
 
 def normalize_result(value: object) -> object:

@@ -62,20 +62,25 @@ def migrate_unplanned(using: str, plan: Sequence[Any] = (), **kwargs: object) ->
         migrate_database(using)
 
 
-def apply_declarations(using: str, **kwargs: object) -> None:
-    """Stores SCHEDULES and LIMITS after a migration, and again after a flush has deleted them."""
+def apply_declarations(using: str, plan: Sequence[Any] | None = None, **kwargs: object) -> None:
+    """Stores SCHEDULES and LIMITS after a migration, and again after a flush, which has no plan, has deleted them.
+
+    Settings without them end the backend's schedules. Such a project needs neither the schema nor a grant to migrate.
+    """
     for backend in backends():
         options = backend.config
-        if options.database != using or not options.has_declarations:
+        if options.database != using or not (options.has_declarations or (plan is not None and has_queue(using))):
             continue
         failure = f"pgqueue: the schedules and limits of TASKS[{backend.alias!r}] were not applied"
         if problem := missing_migration(using):  # only another app was migrated, or a router forbids this one
-            print(f"{failure}. {problem}", file=sys.stderr)
+            if options.has_declarations:
+                print(f"{failure}. {problem}", file=sys.stderr)
             continue
         try:
             declare(backend.connection, options)
         except (DatabaseError, InvalidTask, QueueError) as error:
-            raise CommandError(f"{failure}: {describe_rejection(error)}") from error
+            if options.has_declarations or not lacks_grant(error):  # a worker warns if a schedule is left
+                raise CommandError(f"{failure}: {describe_rejection(error)}") from error
 
 
 def describe_rejection(error: Exception) -> str:
