@@ -9,12 +9,12 @@ class Private {
   get id() { return this.#id; }
 }
 
-const emptied = [new Set([1]), Object.assign(new Map([[1, 2]]), { label: 1 }), new Private(), [1].values(), NaN, new Date(NaN), Symbol()];
-const mistakes = [
-  ...emptied.map((value) => ['InvalidArgumentError', { payload: { ids: [value] } }]),
-  ['InvalidArgumentError', { metadata: new Map([[1, 2]]) }],
-  ...[{ activeKey: undefined }, { windowKey: null }, { sequenceKey: undefined }].map((key) => ['InvalidKeyError', key]),
+const emptied = [
+  new Set([1]), Object.assign(new Map([[1, 2]]), { label: 1 }), new Private(), [1].values(), NaN, new Date(NaN), Symbol(), Promise.resolve(1),
+  new URLSearchParams('a=1'), new Headers({ a: '1' }), new FormData(), new Error('a'), /a/, new ArrayBuffer(1),
 ];
+const losses = [...emptied.map((value) => ({ payload: { ids: [value] } })), { metadata: new Map([[1, 2]]) }, { payload: new Response() }];
+const mistakes = [{ activeKey: undefined }, { windowKey: null }, { sequenceKey: undefined }];
 const plain = { payload: [{}, [], null, { note: undefined }, new Date(0), 2n ** 70n, new LongDecimal('0.5'), Buffer.from('a')] };
 
 const paths = {
@@ -23,13 +23,14 @@ const paths = {
   declareSchedules: (task, options) => declareSchedules(pool, 'shop', [{ name: 'a', every: 3600, task }], options),
 };
 
-/** Sends a correct request, an empty key and each mistake twice, and checks what is thrown and logged. */
+/** Sends a correct request, an empty key, each loss of data and each mistake twice, and checks what is thrown and logged. */
 async function check(send, { strictKeys, logger }) {
   await send({ taskName: 'mail', ...plain });
   await assert.rejects(send({ taskName: 'mail', activeKey: '' }), /active_key is empty/);
-  for (const [name, mistake] of [...mistakes, ...mistakes]) {
+  for (const loss of losses) await assert.rejects(send({ taskName: 'mail', ...loss }), { name: 'InvalidArgumentError' });
+  for (const mistake of [...mistakes, ...mistakes]) {
     const sent = send({ taskName: 'mail', ...mistake });
-    await (strictKeys ? assert.rejects(sent, { name }) : sent);
+    await (strictKeys ? assert.rejects(sent, { name: 'InvalidKeyError' }) : sent);
   }
   assert.equal(logger.lines.filter(({ taskName }) => taskName === 'mail').length, strictKeys ? 0 : mistakes.length);
 }

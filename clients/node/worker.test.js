@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
-import { FULL_POLL, intercept, newPool, perform, pool, resultOf, rows, until, url, withWorker } from './fixture.js';
-import { awaitResult, enqueue, enqueueMany, ResultTimeout, UnknownTaskError, Worker } from './worker/index.js';
+import { eventually, FULL_POLL, intercept, newPool, perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
+import { awaitResult, enqueue, enqueueMany, ResultTimeout, sendSignal, UnknownTaskError, Worker } from './worker/index.js';
 
 const bad = () => assert.fail();
 const sql = ({ payload, transaction }) =>
@@ -167,22 +167,52 @@ test('awaitResult', async () => {
   assert.deepEqual([results.join(), queries], ['9007199254740993,9007199254740993', 1]);
 });
 
-test('a value that JSON empties is stored, with one warning for each type of task', async () => {
-  const plain = [{}, [], Object.create(null), new Date(0), Object(1), new URL('a:b')];
-  const handlers = {
-    response: () => new Response('x'),
-    promises: () => [Promise.resolve(1)],
-    step: ({ steps }) => steps.run('a', () => new Map([[1, 2]])),
-    completed: (task) => task.transaction((db) => task.complete(db, new Set([1]))),
-    progress: (task) => task.setProgress(new Error('x')),
-    plain: () => plain,
-  };
-  const logged = await withWorker({}, handlers, async () => {
-    for (const name of Object.keys(handlers)) await perform(name);
-    assert.deepEqual([await perform('response'), await perform('promises')], [{}, [{}]]);
+for (const cause of ['cancellation', 'timeout']) {
+  test(`a handler that ignores its ${cause} does not cut off another`, async () => {
+    const events = new EventEmitter();
+    const handlers = { deaf: () => once(events, 'deaf'), other: ({ signal }) => once(events, 'other', { signal }), next() {} };
+    const deaf = await enqueue(pool, 'deaf', null, cause === 'timeout' ? { timeout: 0.01 } : {});
+    const other = await enqueue(pool, 'other');
+    const worker = new Worker({ url, queues: ['default'], lease: 6, grace: 0.01, shutdown: 0.001, logger: recorder() }, handlers);
+    const ended = worker.run().then(() => 'stopped', ({ message }) => message);
+    await until("count(*) = 2 from pgqueue.task where status = 'RUNNING'");
+    if (cause === 'cancellation') await rows('select pgqueue.cancel($1)', deaf.taskId);
+    await eventually(() => worker.health().stuck_handlers === 1);
+    const next = await enqueue(pool, 'next');
+    await until('renewed_at > $1 from pgqueue.lease', next.createdAt);
+    assert.equal(worker.health().draining, cause === 'timeout');
+    events.emit('other');
+    await resultOf(other);
+    if (cause === 'cancellation') {
+      await resultOf(next);
+      events.emit('deaf');
+      await eventually(() => worker.health().stuck_handlers === 0);
+      void worker.stop();
+    }
+    assert.equal(await ended, cause === 'timeout' ? `stuck handlers: tasks ${deaf.taskId}` : 'stopped');
+    assert.deepEqual(await rows("select attempt from pgqueue.task where name <> 'deaf' order by name"), [[cause === 'timeout' ? 0 : 1], [1]]);
   });
-  assert.deepEqual(logged.map(({ taskName, message }) => `${taskName} ${/JSON turns the (\w+)/.exec(message)?.[1]}`),
-    ['response Response', 'promises Promise', 'step Map', 'completed Set', 'progress Error']);
+}
+
+test("a call that names no namespace uses its handler's, or else that of the environment", async (t) => {
+  t.after(() => delete process.env.PGQUEUE_NAMESPACE);
+  const handlers = {
+    async order() {
+      await enqueue(pool, 'elsewhere', null, { namespace: 'default' });
+      const [mail] = await enqueueMany(pool, [{ taskName: 'mail' }]);
+      return [(await sendSignal(pool, 'go', 1, { taskId: mail.taskId })).disposition, await resultOf(mail), await perform('echo')];
+    },
+    mail: ({ steps }) => steps.awaitSignal('go', 60),
+    echo: ({ namespace }) => namespace,
+  };
+  await withWorker({ namespace: 'shop' }, handlers, async () => {
+    process.env.PGQUEUE_NAMESPACE = 'shop';
+    const receipt = await enqueue(pool, 'order', null, { maxAttempts: 1 });
+    process.env.PGQUEUE_NAMESPACE = 'other';
+    assert.deepEqual(await awaitResult(pool, receipt.taskId, { namespace: 'shop' }), ['SENT', 1, 'shop']);
+  });
+  await withWorker({}, handlers, async () => assert.equal(await perform('echo'), 'other'));
+  assert.deepEqual(await rows("select name from pgqueue.task where namespace = 'default'"), [['elsewhere']]);
 });
 
 test('a shutdown is logged, with the tasks that it hands back', async () => {

@@ -204,7 +204,7 @@ export interface Child<Result = any> {
 export type Stored<T> = T extends LargeInteger | LongDecimal ? T | number
   : T extends bigint ? number | LargeInteger
   : T extends { toJSON(): infer Json } ? Json
-  : T extends void ? null
+  : T extends void | Response ? null
   : T extends object ? { [Key in keyof T]: Stored<T[Key]> }
   : T;
 
@@ -262,7 +262,7 @@ export interface TaskOptions {
 
 /** In a handler, these default to the worker's. */
 export interface CheckOptions {
-  /** Throws instead of warning if a key is undefined or null, or if JSON empties a value of the request, such as a Set. */
+  /** Throws instead of warning if a key is undefined or null. */
   strictKeys?: boolean;
   logger?: Logger;
 }
@@ -270,6 +270,7 @@ export interface CheckOptions {
 export interface CallOptions extends CheckOptions {
   groupId?: string;
   wait?: boolean;
+  /** In every function, the default is the calling handler's namespace, or else PGQUEUE_NAMESPACE, or else 'default'. */
   namespace?: string;
 }
 

@@ -8,7 +8,6 @@ import { interval } from './time.js';
 /** @typedef {[name: string, type: SqlType, value: unknown]} Argument */
 
 const MAX_VALUE = 1 << 20;
-const NOT_TEXT = /[\0\p{Surrogate}]/u;
 const NOT_JSON = /(?<!\\)(?:\\\\)*\\u(?:0000|d[89a-f])/; // JSON.stringify escapes only lone surrogates
 
 /** @param {string} name @param {unknown} value @param {string} expected */
@@ -22,34 +21,40 @@ export class Encoded {
   }
 }
 
-/** @param {string} name @param {unknown} value @param {import('./json.js').OnEmptied} [onEmptied] */
-export function asJson(name, value, onEmptied) {
+/** @param {string} name @param {unknown} value @param {(value: unknown) => boolean} [isVoid] as for stringifyJson */
+export function asJson(name, value, isVoid) {
   if (value instanceof Encoded) return value.text;
   let text;
   try {
-    text = stringifyJson(value ?? null, onEmptied);
+    text = stringifyJson(value ?? null, isVoid);
   } catch (error) {
     throw new InvalidArgumentError(`${name} cannot be encoded as JSON: ${error}`, { cause: error });
   }
-  if (text === undefined || value instanceof Promise) throw invalid(name, value, 'a JSON value');
+  if (text === undefined) throw invalid(name, value, 'a JSON value');
   if (NOT_JSON.test(text)) throw new InvalidArgumentError(`${name} contains NUL or a lone surrogate, which PostgreSQL cannot store`);
   return text;
 }
 
 /**
  * Encodes a result or the like. The database counts spaces too, so it may still reject it.
- * @param {string} name @param {unknown} value @param {import('./json.js').OnEmptied} [onEmptied]
+ * @param {string} name @param {unknown} value @param {(value: unknown) => boolean} [isVoid]
  */
-export function asValue(name, value, onEmptied) {
-  const text = asJson(name, value, onEmptied);
+export function asValue(name, value, isVoid) {
+  const text = asJson(name, value, isVoid);
   const bytes = Buffer.byteLength(text);
   if (bytes > MAX_VALUE) throw new InvalidArgumentError(`${name} has ${bytes} bytes, at most ${MAX_VALUE} are allowed`);
   return text;
 }
 
+/**
+ * Encodes the result of a handler or step. A function such as () => fetch(url) returns a Response without meaning to, so that becomes null.
+ * @param {unknown} result
+ */
+export const asResult = (result) => asValue('result', result, (value) => Object(value)[Symbol.toStringTag] === 'Response');
+
 /** @param {string} name @param {unknown} value */
 export function asText(name, value) {
-  if (typeof value !== 'string' || NOT_TEXT.test(value)) throw invalid(name, value, 'a string without NUL or lone surrogates');
+  if (typeof value !== 'string' || value.includes('\0') || !value.isWellFormed()) throw invalid(name, value, 'a string without NUL or lone surrogates');
   return value;
 }
 

@@ -1,9 +1,9 @@
 // Worker settings, which api.d.ts describes.
 import { inspect } from 'node:util';
+import { defaultNamespace } from './context.js';
 import { consoleLogger } from './log.js';
 
 const defaults = {
-  namespace: 'default',
   concurrency: 10,
   prefetch: 0,
   lease: 30,
@@ -15,7 +15,7 @@ const defaults = {
   logger: consoleLogger,
   middleware: [],
 };
-const OPTIONS = ['url', 'pool', 'queues', ...Object.keys(defaults)];
+const OPTIONS = ['url', 'pool', 'queues', 'namespace', ...Object.keys(defaults)];
 
 /** @typedef {import('./api.js').Options | import('./api.js').PoolOptions} Options */
 /** @typedef {Required<import('./api.js').Settings> & {url?: string, pool?: import('pg').Pool}} Config */
@@ -33,7 +33,7 @@ function envNumber(name, fallback) {
 /** @param {Options} options @returns {Config} */
 export function configure(options) {
   const given = Object.entries({ ...options }).filter(([, value]) => value !== undefined);
-  const config = /** @type {Config} */ ({ ...defaults, queues: options?.queues, ...Object.fromEntries(given) });
+  const config = /** @type {Config} */ ({ ...defaults, namespace: defaultNamespace(), queues: options?.queues, ...Object.fromEntries(given) });
   const unknown = Object.keys(config).find((name) => !OPTIONS.includes(name));
   if (unknown !== undefined) throw new RangeError(`unknown worker option "${unknown}"; the options are ${OPTIONS.join(', ')}`);
   if (typeof config.queues === 'string') throw invalid('queues', config.queues, 'an array of names');
@@ -62,7 +62,7 @@ export function configFromEnv(queues) {
   return {
     url: env.DATABASE_URL,
     queues,
-    namespace: env.PGQUEUE_NAMESPACE ?? defaults.namespace,
+    namespace: defaultNamespace(),
     concurrency: envNumber('CONCURRENCY', defaults.concurrency),
     lease: envNumber('LEASE_SECONDS', defaults.lease),
     poll: envNumber('POLL_SECONDS', defaults.poll),

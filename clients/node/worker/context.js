@@ -15,3 +15,9 @@ export function callingHandler() {
   const context = storage.getStore();
   return context?.task.running ? context : undefined;
 }
+
+/** The namespace of a worker that names none. */
+export const defaultNamespace = () => process.env.PGQUEUE_NAMESPACE ?? 'default';
+
+/** The namespace of a call that names none. What a handler has left running stays in that handler's. */
+export const callersNamespace = () => storage.getStore()?.namespace ?? process.env.PGQUEUE_NAMESPACE;

@@ -14,7 +14,7 @@ const MAX_CHAIN = 10000; // a getter can make a chain endless
  * PostgreSQL text cannot hold NUL, nor its JSON a lone surrogate.
  * @param {unknown} text
  */
-export const storable = (text, limit = 65536) => String(text).slice(0, limit).replaceAll('\0', '\\0').replace(/\p{Surrogate}/gu, '\ufffd');
+export const storable = (text, limit = 65536) => String(text).slice(0, limit).replaceAll('\0', '\\0').toWellFormed();
 
 /** @param {any} thrown @returns {string} */
 export const messageOf = (thrown) => (typeof thrown?.message === 'string' ? thrown.message : inspect(thrown));

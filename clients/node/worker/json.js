@@ -81,29 +81,46 @@ export function parseJson(text) {
   return root[0];
 }
 
-/** @typedef {(what: string, into: string) => void} OnEmptied is told of a value whose contents JSON cannot see, such as a Map */
+/** @param {any} value */
+const className = (value) => value[Symbol.toStringTag] || value.constructor?.name || 'object';
 
-/** @param {unknown} original @param {unknown} value after toJSON @param {OnEmptied} report */
-function checkEmptied(original, value, report) {
-  if ((typeof value === 'number' && !Number.isFinite(value)) || (value === null && types.isDate(original))) {
-    report(String(value ?? original), 'null');
-  } else if (typeof value === 'symbol') {
-    report('Symbol', 'nothing');
-  } else if (typeof value === 'object' && value && !Array.isArray(value)) {
-    const kind = Object.getPrototypeOf(value)?.constructor?.name ?? 'Object';
-    const className = kind && kind !== 'Object' ? kind : Object(value)[Symbol.toStringTag] ?? kind; // an iterator has only a tag
-    if (className === 'Object' || types.isBoxedPrimitive(value)) return;
-    if (types.isMap(value) || types.isSet(value) || !Object.keys(value).length) report(className, '{}');
+/**
+ * Whether JSON turns an object into {} although it may hold data, as in private fields. Only its methods and getters could reach such data.
+ * @param {object} value
+ */
+function hidesData(value) {
+  if (types.isMap(value) || types.isSet(value)) return true;
+  if (Array.isArray(value) || Object.keys(value).length || types.isBoxedPrimitive(value) || types.isTypedArray(value)) return false;
+  if ('toPostgres' in value) return false; // pg returns an interval of zero without fields
+  for (let kind = Object.getPrototypeOf(value); kind && Object.getPrototypeOf(kind); kind = Object.getPrototypeOf(kind)) {
+    if (Reflect.ownKeys(kind).some((name) => name !== 'constructor')) return true;
   }
+  return false;
+}
+
+/** Throws if JSON would lose a value. @param {any} original @param {unknown} value after toJSON */
+function checkKept(original, value) {
+  if (typeof original?.then === 'function') throw new TypeError('it holds a promise that was not awaited; use await or Promise.all');
+  if (types.isGeneratorObject(value)) throw new TypeError('it holds a generator, whose work has not run; iterate over it');
+  let loss;
+  if ((typeof value === 'number' && !Number.isFinite(value)) || (value === null && types.isDate(original))) loss = `${value ?? original} into null`;
+  else if (typeof value === 'symbol') loss = 'a Symbol into nothing';
+  else if (typeof value === 'object' && value && hidesData(value)) loss = `the ${className(value)} into {}`;
+  if (loss) throw new TypeError(`JSON turns ${loss}; convert it to plain data`);
 }
 
 /**
- * Like JSON.stringify, but writes a bigint, LargeInteger or LongDecimal as a number.
- * @param {unknown} value @param {OnEmptied} [onEmptied] @returns {string | undefined}
+ * Like JSON.stringify, but writes a bigint, LargeInteger or LongDecimal as a number, and throws instead of losing data or work. A function
+ * inside an object is omitted as usual, because a driver's results have some.
+ * @param {unknown} value @param {(value: unknown) => boolean} [isVoid] selects the values to write as null @returns {string | undefined}
  */
-export function stringifyJson(value, onEmptied) {
+export function stringifyJson(value, isVoid) {
   return JSON.stringify(value, function mark(key, converted) {
-    if (onEmptied) checkEmptied(this[key], converted, onEmptied);
+    if (isVoid?.(converted)) return null;
+    if (typeof converted === 'function' && (converted === value || (this === value && Array.isArray(value)))) {
+      throw new TypeError('it holds a function, whose work has not run; call it');
+    }
+    checkKept(this[key], converted);
     const exact = [this[key], converted].find((item) => item instanceof LargeInteger || item instanceof LongDecimal);
     return exact || typeof converted === 'bigint' ? `${MARK}${exact ?? converted}` : converted;
   })?.replace(MARKED, '$1');

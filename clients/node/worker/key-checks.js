@@ -1,5 +1,5 @@
-// Reports the mistakes that would skip deduplication or merge different requests, and that the database cannot see.
-import { asBoolean, asJson, Encoded } from './arguments.js';
+// Reports the mistakes that would skip deduplication, and that the database cannot see.
+import { asBoolean } from './arguments.js';
 import { callingHandler } from './context.js';
 import { InvalidArgumentError, InvalidKeyError } from './errors.js';
 import { about, consoleLogger, guarded, warnOnce } from './log.js';
@@ -21,20 +21,15 @@ export class KeyChecks {
     this.log = logger ? guarded(logger) : handler?.log ?? consoleLogger;
   }
 
-  /** Returns a request's arguments with their JSON encoded. @param {string} taskName @param {Argument[]} args @returns {Argument[]} */
+  /** Reports a key that is undefined or null, and returns args. @param {string} taskName @param {Argument[]} args */
   request(taskName, args) {
-    return args.map(([name, type, value]) => {
-      const absent = value === undefined || value === null;
-      if (absent && KEYS.includes(name)) {
-        this.#report(InvalidKeyError, taskName, `${name} is ${value}, which is no key; pass a string, or omit the option`);
-      }
-      if (absent || type !== 'jsonb') return [name, type, value];
-      /** @type {string | undefined} */
-      let loss;
-      const text = asJson(name, value, (what, into) => { loss ??= `JSON turns the ${what} in its ${name} into ${into}`; });
-      if (loss) this.#report(InvalidArgumentError, taskName, `${loss}, so different requests look equal; convert it to plain data`);
-      return [name, type, new Encoded(text)];
-    });
+    for (const [name, , value] of args) {
+      if (!KEYS.includes(name) || (value !== undefined && value !== null)) continue;
+      const message = `a request for ${taskName}: ${name} is ${value}, which is no key; pass a string, or omit the option`;
+      if (this.#strict) throw new InvalidKeyError(message);
+      warnOnce(this.log, message, `${message} (strictKeys makes this an error)`, { taskName });
+    }
+    return args;
   }
 
   /** Logs a warning that the database has returned in a receipt. @param {string | null | undefined} warning */
@@ -52,12 +47,5 @@ export class KeyChecks {
         + "use onDuplicate: 'LATEST', or call task.complete first in the same transaction", about(task));
     }
     return receipt;
-  }
-
-  /** @param {typeof InvalidKeyError} Kind @param {string} taskName @param {string} problem */
-  #report(Kind, taskName, problem) {
-    const message = `a request for ${taskName}: ${problem}`;
-    if (this.#strict) throw new Kind(message);
-    warnOnce(this.log, message, `${message} (strictKeys makes this an error)`, { taskName });
   }
 }

@@ -14,6 +14,7 @@ import { parseJson } from './json.js';
  * @property {string} [json]
  * @property {string[]} [signals]
  * @property {number} [deadline]
+ * @property {number} [ended] counts up as the steps and waits end
  * @property {(Child & {first: boolean})[]} [children] as a wait last saw them
  */
 
@@ -28,6 +29,9 @@ export class MemoryStore {
   #client;
   /** @type {Map<string, string>} in the order in which they were sent */
   #signals = new Map();
+  /** @type {Map<string, number>} */
+  #sentAt = new Map();
+  #ended = 0;
   /** @type {Map<string, Step>} */
   steps = new Map();
   /** @type {Map<string, Child[]>} */
@@ -55,13 +59,13 @@ export class MemoryStore {
     get_checkpoint: () => ({
       generation: this.#generation,
       progress: decode(this.values.progress),
-      steps: Object.fromEntries([...this.steps].map(([name, step]) => [name, { ...step, result: decode(step.json) }])),
+      steps: Object.fromEntries(this.#inOrder().map(([name, step], i) => [name, { ...step, result: decode(step.json), position: i + 1 }])),
     }),
     save_step: ({ name, result }) => {
-      this.steps.set(name, { kind: 'STEP', state: 'DONE', json: result });
+      this.save(name, { kind: 'STEP', state: 'DONE', json: result });
       return { created: true, result: decode(result) };
     },
-    save_step_error: ({ name, error }) => this.steps.set(name, { kind: 'STEP', state: 'FAILED', json: error }),
+    save_step_error: ({ name, error }) => this.save(name, { kind: 'STEP', state: 'FAILED', json: error }),
     delete_step_errors: ({ names }) => {
       for (const [name, { kind, state, deadline }] of this.steps) {
         if (state === 'FAILED' && names.includes(name)) this.steps.delete(name);
@@ -85,7 +89,7 @@ export class MemoryStore {
         { id: randomUUID(), taskName: item.task_name, payload: item.payload ?? null, status: 'READY', order: 0 }));
       const ids = children.map(({ id }) => id);
       this.spawned.set(name, children);
-      this.steps.set(name, { kind: 'CHILDREN', state: 'DONE', json: JSON.stringify(ids) });
+      this.save(name, { kind: 'CHILDREN', state: 'DONE', json: JSON.stringify(ids) });
       return { ids };
     },
     await_children: ({ name, children: step, timeout, until }) => {
@@ -97,12 +101,24 @@ export class MemoryStore {
     },
   };
 
+  /** @param {string} name @param {Step} step */
+  save(name, step) {
+    this.steps.set(name, step.state === 'WAITING' ? step : { ...step, ended: ++this.#ended });
+  }
+
+  /** Returns what has ended, and then the open waits by their first signal or their deadline. */
+  #inOrder() {
+    const due = (/** @type {[string, Step]} */ [name, { kind, signals = [name], deadline = Infinity }]) => (
+      Math.min(deadline, ...(kind === 'SIGNAL' ? signals : []).map((signal) => this.#sentAt.get(signal) ?? Infinity)));
+    return [...this.steps].sort((a, b) => (a[1].ended ?? Infinity) - (b[1].ended ?? Infinity) || due(a) - due(b));
+  }
+
   /** @param {string} name @param {string} length @param {boolean} met @param {Omit<Step, 'state'>} step */
   #wait(name, length, met, step) {
     const deadline = this.steps.get(name)?.deadline ?? this.now + Math.round(1000 * parseFloat(length));
     let state = met || step.kind === 'SLEEP' ? 'DONE' : 'TIMED_OUT';
     if (!met && this.now < deadline) state = 'WAITING';
-    this.steps.set(name, { ...step, state, deadline });
+    this.save(name, { ...step, state, deadline });
     return { state, value: decode(step.json), seconds: (deadline - this.now) / 1000 };
   }
 
@@ -117,6 +133,7 @@ export class MemoryStore {
     if (this.#signals.has(name)) return 'DUPLICATE';
     if (this.#closed(name)) return 'TOO_LATE';
     this.#signals.set(name, json);
+    this.#sentAt.set(name, this.now + this.#signals.size / 1e4); // the fraction orders the signals of one millisecond
     return 'SENT';
   }
 

@@ -1,5 +1,6 @@
 // Waits for the results of tasks. All waits on one db and namespace share a query.
 import { asText, asUuid, encode, withTypes } from './arguments.js';
+import { callersNamespace } from './context.js';
 import { readableResult } from './envelope.js';
 import { InvalidStateError, isDisconnect, ResultTimeout, UnknownTaskError, Unsuccessful } from './errors.js';
 import { call, transactionStart } from './queryable.js';
@@ -28,7 +29,7 @@ export async function awaitResult(db, id, { signal, ...options } = {}) {
   const taskId = asUuid('taskId', id).toLowerCase();
   encode(withTypes(options, { timeout: 'interval', namespace: 'text' }));
   signal?.throwIfAborted();
-  const waiters = waitersOf(db, asText('namespace', options.namespace ?? 'default'));
+  const waiters = waitersOf(db, asText('namespace', options.namespace ?? callersNamespace() ?? 'default'));
   const ended = new AbortController();
   const row = await new Promise((resolve, reject) => {
     /** @type {Waiter} */

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { asInterval, asJson, asJsonArray, asStepName, asTexts } from './arguments.js';
+import { asInterval, asJson, asJsonArray, asResult, asStepName, asTexts } from './arguments.js';
 import { Children } from './children.js';
 import { leaveIfEncrypted } from './envelope.js';
 import { ErrorClasses } from './error-classes.js';
@@ -11,6 +11,7 @@ import { Discard, InvalidArgumentError, isBadValue, isTransient, SignalTimeout, 
 import { parseJson } from './json.js';
 import { unstorable } from './outcomes.js';
 import { asItem } from './producer.js';
+import { Turns } from './turns.js';
 
 /** @import pg from 'pg' */
 /** @import { StepOptions } from './api.js' */
@@ -22,7 +23,6 @@ import { asItem } from './producer.js';
  * @property {<T>(work: (client: pg.Client) => Promise<T>) => Promise<T>} transaction
  * @property {(what: string, error: unknown) => void} warn
  * @property {(advice: string) => void} advise
- * @property {(name: string, value: unknown) => string} encode
  * @property {import('./key-checks.js').KeyChecks} checks
  */
 /**
@@ -55,6 +55,7 @@ export class Steps {
   #used = new Set();
   /** @type {Set<Promise<unknown>>} */
   #running = new Set();
+  #turns = new Turns();
   /** @type {Failure[]} */
   #failures = [];
   /** @type {unknown[]} what steps and waits have thrown besides failures */
@@ -156,8 +157,7 @@ export class Steps {
    * @param {(rows: import('./children.js').Row[], timedOut: boolean) => T} decide
    */
   async #awaitChildren(children, count, name, until, timeout, decide) {
-    const { state } = await this.#wait('await_children', name, timeout, () => ({ children, until }));
-    const rows = await this.#track(() => this.#host.store.children(name).catch((error) => Promise.reject(this.#halt(error))));
+    const { state, rows } = await this.#wait('await_children', name, timeout, () => ({ children, until }));
     if (rows.length !== count) throw this.#halt(new Error(`found ${rows.length} of the ${count} children of step "${children}"`));
     try {
       return decide(rows, state === 'TIMED_OUT');
@@ -179,6 +179,7 @@ export class Steps {
       if (known.unstable.length) this.#host.advise("a step's error classes look minified; list them by name, as in errors: { Declined }");
       this.#failedWaits = [];
       const saved = await this.#begin(name, kind, false);
+      await this.#inTurn(saved, () => {});
       if (!saved) return execute((error) => this.#fail(name, error, known));
       if (saved.state !== 'FAILED') return saved.result;
       const error = this.#orHalt(() => load(saved.result, known));
@@ -193,15 +194,16 @@ export class Steps {
     const any = call === 'await_any_signal';
     const wait = await this.#track(async () => {
       const saved = await this.#begin(name, WAIT_KINDS[call], any);
-      if (saved && saved.state !== 'WAITING') return { state: saved.state, value: saved.result, signal: saved.signals?.[0] };
-      try {
-        const args = { name, [length]: asInterval(length, seconds < 0 ? 0 : seconds), ...more?.() };
-        const row = await this.#host.store.call(call, args, '*, extract(epoch from delay)::float8 as seconds');
+      // The calls are part of the turn, so the database stores the waits in the order in which the handler sees them end.
+      return this.#inTurn(saved, async () => {
+        let row = { state: saved?.state ?? 'WAITING', value: saved?.result, signal: saved?.signals?.[0], seconds: Infinity };
+        if (row.state === 'WAITING') {
+          const args = { name, [length]: asInterval(length, seconds < 0 ? 0 : seconds), ...more?.() };
+          row = await this.#host.store.call(call, args, '*, extract(epoch from delay)::float8 as seconds');
+        }
         if (row.state === 'WAITING') this.#delay = Math.min(this.#delay, row.seconds);
-        return row;
-      } catch (error) {
-        throw this.#halt(error);
-      }
+        return { ...row, rows: call === 'await_children' && row.state !== 'WAITING' ? await this.#host.store.children(name) : [] };
+      });
     });
     if (wait.state === 'WAITING') {
       const frames = this.#enclosing();
@@ -247,12 +249,22 @@ export class Steps {
         throw new InvalidArgumentError(`name "${name}" is already used by another kind of step or wait`);
       }
       await this.#saveFailures();
-      this.#host.signal.throwIfAborted();
-      this.checkHalted();
       return saved;
     } catch (error) {
       throw this.#halt(error);
     }
+  }
+
+  /**
+   * What earlier runs have stored comes first, in the order in which it ended.
+   * @template T @param {{position?: number} | null | undefined} saved @param {() => T} work
+   */
+  #inTurn(saved, work) {
+    return this.#turns.take(saved?.position ?? Infinity, () => {
+      this.#host.signal.throwIfAborted();
+      this.checkHalted();
+      return work();
+    }).catch((error) => Promise.reject(this.#halt(error)));
   }
 
   async #load() {
@@ -265,7 +277,7 @@ export class Steps {
 
   /** @param {string} name @param {unknown} result */
   async #save(name, result) {
-    return this.#host.store.call('save_step', { name, result: this.#host.encode('result', result) }, 'created, result');
+    return this.#host.store.call('save_step', { name, result: asResult(result) }, 'created, result');
   }
 
   #saveFailures() {

@@ -1,5 +1,5 @@
 // One run of a task: the handler's API, and deciding the outcome.
-import { asValue } from './arguments.js';
+import { asResult, asValue } from './arguments.js';
 import { runAsHandler } from './context.js';
 import { leaveIfEncrypted } from './envelope.js';
 import { InvalidArgumentError, isBadValue, LeaseLost, Shutdown, Snooze } from './errors.js';
@@ -54,9 +54,8 @@ export class Task {
       signal: this.signal,
       store: this.#store,
       transaction: (work) => this.#transaction(work),
-      encode: (name, value) => this.#encode(name, value),
       warn: (what, error) => log.warn(`task ${this.id}: ${what}: ${error}`, about(this, error)),
-      advise: (advice) => this.#advise(advice, advice),
+      advise: (advice) => warnOnce(log, `${this.name} ${advice}`, `task ${this.id} (${this.name}): ${advice}`, about(this)),
       checks: new KeyChecks({}, this.#context),
     });
     // Handlers can destructure their task.
@@ -84,7 +83,7 @@ export class Task {
   async setProgress(value) {
     this.signal.throwIfAborted();
     await this.steps.check();
-    const { r } = await this.#store.call('set_progress', { progress: this.#encode('progress', value) });
+    const { r } = await this.#store.call('set_progress', { progress: asValue('progress', value) });
     if (r !== 'OK') throw new LeaseLost('the attempt has already ended');
   }
 
@@ -193,19 +192,8 @@ export class Task {
     }
   }
 
-  /** What JSON omits from an object counts as no result. @param {unknown} result */
+  /** @param {unknown} result */
   #encodeResult(result) {
-    return ['undefined', 'function', 'symbol'].includes(typeof result) ? undefined : this.#encode('result', result);
-  }
-
-  /** @param {string} name @param {unknown} value */
-  #encode(name, value) {
-    return asValue(name, value, (what, into) => (
-      this.#advise(what, `JSON turns the ${what} in its ${name} into ${into}; await it or convert it to plain data`)));
-  }
-
-  /** Warns once for each task name and subject. @param {string} subject @param {string} advice */
-  #advise(subject, advice) {
-    warnOnce(this.#log, `${this.name} ${subject}`, `task ${this.id} (${this.name}): ${advice}`, about(this));
+    return result === undefined ? undefined : asResult(result);
   }
 }

@@ -1,6 +1,7 @@
 // Runs a handler without a database, through the worker's own code for tasks and steps.
 import { randomUUID } from 'node:crypto';
-import { asJson, asStepName, asValue } from './arguments.js';
+import { asJson, asResult, asStepName, asValue } from './arguments.js';
+import { defaultNamespace } from './context.js';
 import { InvalidArgumentError, InvalidStateError } from './errors.js';
 import { decode, MemoryStore } from './memory.js';
 import { Task } from './task.js';
@@ -55,7 +56,7 @@ export class TestTask {
       resource_keys: [...resourceKeys], priority: 0, attempt: this.#attempts + 1, max_attempts: maxAttempts, lease_number: ++this.#runs,
       fence: resourceKeys.length ? String(this.#runs) : null, timeout: null,
       run_after: time, scheduled_at: scheduledAt ? scheduledAt.getTime() / 1000 : null, created_at: time, claimed_at: time,
-    }, { namespace: 'default', log: silent, strictKeys }, () => this.#store);
+    }, { namespace: defaultNamespace(), log: silent, strictKeys }, () => this.#store);
   }
 
   /** @param {number} seconds */
@@ -71,7 +72,7 @@ export class TestTask {
 
   /** @param {string} name @param {unknown} [result] */
   saveStep(name, result) {
-    this.#store.steps.set(asStepName('name', name), { kind: 'STEP', state: 'DONE', json: asValue('result', result) });
+    this.#store.save(asStepName('name', name), { kind: 'STEP', state: 'DONE', json: asResult(result) });
   }
 
   /** @param {string} step */
@@ -84,7 +85,7 @@ export class TestTask {
       return {
         taskName: child.taskName,
         payload: child.payload,
-        complete: (/** @type {unknown} */ result) => end('SUCCESSFUL', asValue('result', result)),
+        complete: (/** @type {unknown} */ result) => end('SUCCESSFUL', asResult(result)),
         fail: (/** @type {string} */ message) => end('FAILED', undefined, message),
       };
     });

@@ -9,13 +9,14 @@ from unittest.mock import patch
 
 from api import InvalidTask, TaskException, task_enqueued
 from django.db import connection, transaction
+from django.http import QueryDict
 from django.test import TestCase, TransactionTestCase, tag
 from django.utils import timezone
-from pgqueue import InvalidKeyError
+from pgqueue import InvalidArgumentError, InvalidKeyError
 from pgqueue.django import UniqueEnqueueRace, enqueue_many, unique
 from pgqueue.django.testing import pending_tasks, run_tasks
 from shop.models import Order
-from shop.tasks import again, echo, listed, once, plain, reindex
+from shop.tasks import again, echo, listed, once, plain, receipt, reindex
 from support import claim, count, drain, in_another_session, options, received, sql, start
 
 
@@ -96,15 +97,30 @@ class Rules(TestCase):
         self.assertRaisesMessage(InvalidTask, "a list", unique, key="n")
         self.assertRaisesMessage(InvalidTask, "'typo'", unique(key=["typo"]), listed)
 
-    def test_doubtful_keys(self) -> None:
-        for task, value in (reindex, None), (once, [{1: "a", "1": "b"}]):
-            with options(STRICT_KEYS=True):
-                self.assertRaises(InvalidKeyError, task.enqueue, value)
-                self.assertRaises(InvalidKeyError, enqueue_many, task, [([1], {}), ([value], {})])
-            with self.assertLogs("pgqueue", "WARNING") as logs:
-                self.assertEqual(task.enqueue(value).id, task.enqueue(value).id)
-            self.assertEqual(["STRICT_KEYS" in line for line in logs.output], [True])
-        self.assertEqual(count(), 2)
+    def test_calls_that_would_merge_or_lose_data(self) -> None:
+        for task, value, error in [
+            (reindex, None, InvalidKeyError),
+            (reindex, "", InvalidKeyError),
+            (once, [{1: "a", "1": "b"}], InvalidArgumentError),
+            (echo, {b"a": 1, "a": 2}, InvalidArgumentError),
+            (echo, QueryDict("id=1&id=9"), InvalidArgumentError),
+        ]:
+            self.assertRaises(error, task.enqueue, value)
+            self.assertRaises(error, enqueue_many, task, [([1], {}), ([value], {})])
+        self.assertEqual(count(), 0)
+
+    def test_none_in_a_part_of_a_key(self) -> None:
+        with options(TASK_OPTIONS={"shop.tasks.receipt": {"UNIQUE": {"KEY": ["shop", "user"]}}}):
+            self.assertRaisesMessage(InvalidKeyError, "user is None", receipt.enqueue, 1, None, "a@example.com")
+            self.assertEqual(receipt.enqueue(1).id, receipt.enqueue(1, email="b@example.com").id)
+        with options(TASK_OPTIONS={"shop.tasks.receipt": {"UNIQUE": {"KEY": ["shop", "user", "email"]}}}):
+            self.assertEqual(receipt.enqueue(None, None).id, receipt.enqueue(None).id)  # these calls are equal
+
+    def test_a_result_that_would_lose_data(self) -> None:
+        receipt.enqueue(1)
+        [result] = run_tasks()
+        self.assertEqual(result.status, "FAILED")
+        self.assertIn("repeated values", result.errors[0].traceback)
 
     def test_enqueueing_its_own_key_warns(self) -> None:
         again.enqueue()

@@ -24,8 +24,8 @@ class Order(dict):
     id: object
 
 
-MISTAKES = [
-    *[({key: None}, InvalidKeyError, f"{key} is None") for key in KEYS],
+MISTAKES = [({key: None}, InvalidKeyError, f"{key} is None") for key in KEYS]
+LOSSES = [
     ({"payload": {"orders": [Order(1)]}}, InvalidArgumentError, "attributes of a Order"),
     ({"payload": {1: "a", "1": "b"}}, InvalidArgumentError, "two keys"),
     ({"metadata": MultiValueDict({"id": [1, 2]})}, InvalidArgumentError, "repeated values"),
@@ -97,6 +97,13 @@ class Mistakes(Queue):
     def test_strict_keys_store_nothing(self):
         for way in self.ways(True):
             for options, kind, text in MISTAKES:
+                with self.subTest(way=way.__name__, text=text), self.assertRaisesRegex(kind, text):
+                    way("t", options)
+        self.assertEqual(self.count("t"), 0)
+
+    def test_a_loss_of_data_is_always_an_error(self):
+        for way in self.ways(False):
+            for options, kind, text in LOSSES:
                 with self.subTest(way=way.__name__, text=text), self.assertRaisesRegex(kind, text):
                     way("t", options)
         self.assertEqual(self.count("t"), 0)

@@ -6,6 +6,10 @@ import math
 import unittest
 from contextlib import closing, suppress
 from datetime import timedelta
+from enum import Enum
+from itertools import product
+
+from django.utils.datastructures import MultiValueDict
 
 import worker as pgqueue
 from fixtures import Queue
@@ -24,6 +28,8 @@ ENVELOPE = {
     "data": "M4nVQv+r",
 }
 PARTS = [Request("part", n, max_attempts=1) for n in range(3)]
+
+Name = Enum("Name", {"STEP": "charge", "SIGNAL": "paid", "CHILDREN": "parts"}, type=str)
 
 
 class Workflows:
@@ -124,32 +130,91 @@ class Workflows:
 
         self.assertEqual(self.task(handler).run(), Run("SUCCESSFUL", "rejected"))
 
-    def test_a_step_beside_a_suspension_is_saved(self):
-        calls = []
+    def test_steps_beside_a_suspension_run_once(self):
+        async def in_group(*branches):
+            async with asyncio.TaskGroup() as group:
+                for branch in branches:
+                    group.create_task(branch)
 
-        async def handler(task):
-            started, ended = asyncio.Event(), asyncio.Event()
+        for combine, nested in product([asyncio.gather, in_group], [False, True]):
+            calls = []
 
-            async def slow(key):
-                started.set()
-                await ended.wait()
-                await asyncio.sleep(0.05)  # outlasts a run that does not wait for its steps
-                calls.append(key)
+            async def handler(task, combine=combine, nested=nested, calls=calls):
+                async def slow(_):
+                    calls.append("slow")
+                    await asyncio.sleep(0.05)  # outlasts a run that does not wait for its steps
 
-            async def wait():
-                if not calls:
-                    await started.wait()
-                await task.steps.await_signal("go", HOUR)
+                async def work():
+                    await task.steps.run("slow", slow)
+                    await task.steps.transaction("next", lambda _: calls.append("next"))
 
-            try:
-                await asyncio.gather(task.steps.run("slow", slow), wait())
-            finally:
-                ended.set()
+                def wait(_):
+                    return task.steps.await_signal("go", HOUR)
 
-        task = self.task(handler)
-        self.assertEqual((task.run().waiting_for, len(calls)), (("go",), 1))
-        task.send_signal("go")
-        self.assertEqual((task.run(), len(calls)), (Run("SUCCESSFUL"), 1))
+                outer = task.steps.run("outer", wait) if nested else wait(None)
+                await combine(outer, work(), task.steps.await_signal("also", HOUR))
+
+            with self.subTest(combine=combine.__name__, nested=nested):
+                task = self.task(handler)
+                self.assertEqual((sorted(task.run().waiting_for), calls), (["also", "go"], ["slow", "next"]))
+                task.send_signal("go")
+                task.send_signal("also")
+                self.assertEqual((task.run(), calls), (Run("SUCCESSFUL"), ["slow", "next"]))
+
+    def test_a_race_keeps_its_winner(self):
+        """E18. A loser that is cancelled does not delay the end of the task."""
+        histories = [
+            *product(["paid run", "paid run refused", "paid refused run"], [False, True]),
+            ("paid run refused run", False),
+        ]
+        for names, (events, cancel) in product([("paid", "refused"), ("refused", "paid")], histories):
+            calls = []
+
+            async def handler(task, names=names, cancel=cancel, calls=calls):
+                waits = {asyncio.create_task(task.steps.await_signal(name, HOUR)): name for name in names}
+                done, pending = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+                for wait in done:
+                    wait.result()
+                for loser in pending if cancel else ():
+                    loser.cancel()
+                [winner] = map(waits.get, done)
+                await task.steps.run(f"after {winner}", lambda _: calls.append(winner))
+                await task.steps.await_signal("reviewed", HOUR)
+
+            with self.subTest(names=names, events=events, cancel=cancel):
+                task = self.task(handler)
+                self.assertEqual(task.run().waiting_for, names)
+                for event in events.split():
+                    self.assertIsNone(task.run().error) if event == "run" else task.send_signal(event)
+                task.send_signal("reviewed")
+                status = "SUCCESSFUL" if cancel or "refused" in events else "READY"
+                self.assertEqual((task.run().status, calls), (status, ["paid"]))
+
+    def test_a_result_is_stored_whole_and_after_its_work(self):
+        async def unawaited(_):
+            return [asyncio.create_task(asyncio.sleep(0))]
+
+        for handler, cause in [
+            (lambda _: {1: "a", "1": "b"}, "two keys"),
+            (lambda task: task.steps.run("a", lambda _: MultiValueDict({"id": [1, 2]})), "repeated values"),
+            (lambda _: lambda: None, "function, whose work has not run"),
+            (lambda task: task.steps.run("a", lambda _: (n for n in [1])), "generator, whose work has not run"),
+            (unawaited, "Task that was not awaited"),
+        ]:
+            run = self.task(handler).run()
+            self.assertEqual(run.status, "DISCARDED")
+            self.assertIn(cause, str(run.error))
+
+    def test_enums_stand_for_their_values(self):
+        def parent(task):
+            task.steps.run(Name.STEP, str)
+            task.steps.await_signal(Name.SIGNAL, HOUR)
+            task.steps.spawn(Name.CHILDREN, PARTS).await_all(HOUR)
+
+        task = self.task(parent)
+        self.assertEqual(task.run().waiting_for, ("paid",))
+        task.send_signal(Name.SIGNAL)
+        self.assertEqual(task.run().waiting_for, ("all of parts",))
 
     def test_waits_for_children(self):
         async def parent(task):

@@ -10,7 +10,7 @@ from uuid import UUID
 
 from .errors import InvalidArgumentError, InvalidWindowError
 from .times import interval, to_seconds
-from .values import Encoded, dumps
+from .values import Encoded, dumps, find_loss
 
 NOT_TEXT = re.compile(r"[\x00\ud800-\udfff]")
 NOT_JSON = re.compile(r"(?<!\\)(?:\\\\)*\\u0000|[\ud800-\udfff]")
@@ -40,7 +40,13 @@ def as_json(name: str, value: object, exponents: bool = False) -> str:
         raise InvalidArgumentError(f"{name} cannot be encoded as JSON: {error}") from error
     if NOT_JSON.search(text):
         raise InvalidArgumentError(f"{name} contains NUL or a lone surrogate, which PostgreSQL cannot store")
+    check_kept(name, value)
     return text
+
+
+def check_kept(name: str, value: object) -> None:
+    if loss := find_loss(value):
+        raise InvalidArgumentError(f"{name} must be plain data, because JSON drops {loss}")
 
 
 def as_sent_json(name: str, value: object) -> str:
@@ -51,7 +57,7 @@ def as_sent_json(name: str, value: object) -> str:
 def as_text(name: str, value: object) -> str:
     if not isinstance(value, str) or NOT_TEXT.search(value):
         raise invalid(name, value, "a string without NUL or lone surrogates")
-    return value
+    return str.__str__(value)  # for a member of an enum, str() would return its name
 
 
 def as_texts(name: str, value: object) -> list[str]:

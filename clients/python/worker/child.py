@@ -1,10 +1,7 @@
 """The state of a child task."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
-
-from .envelope import readable_result
-from .errors import UnknownTaskError
 
 Status = Literal["READY", "RUNNING", "SUCCESSFUL", "FAILED", "LOST", "DISCARDED"]
 
@@ -18,13 +15,10 @@ class Child:
     status: Status | None  # None if it was deleted
     error: str | None
     _result: Any
-    _result_lost: bool
+    _unreadable: Exception | None = field(default=None, compare=False)  # only a handler that needs the result fails
 
     @property
     def result(self) -> Any:
-        if self._result_lost:
-            raise UnknownTaskError(
-                f"child {self.id} succeeded, but was deleted before it became a child; "
-                "to read its result, keep its retention at least as long as its window"
-            )
-        return readable_result(self.id, self._result)
+        if self._unreadable:
+            raise self._unreadable
+        return self._result

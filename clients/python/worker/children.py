@@ -1,24 +1,24 @@
 """Waits for child tasks. The waits have the names that Go gives them, so that either can continue a parent."""
 
 from collections import Counter
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from typing import Any
 
 from .child import Child
-from .errors import ChildTimeout, InvalidArgumentError, Unsuccessful
+from .envelope import readable_result
+from .errors import ChildTimeout, InvalidArgumentError, NoKey, UnknownTaskError, Unsuccessful
 from .times import Duration
 
-if TYPE_CHECKING:
-    from .steps import Steps
-
 PENDING = ("READY", "RUNNING")
+Wait = Callable[[str, str, str, Duration, int], tuple[bool, list[Any]]]  # Steps._await_children
 
 
 class Children:
     """Each wait suspends the parent, and raises ChildTimeout at its deadline. The children then keep running."""
 
-    def __init__(self, steps: "Steps", name: str, ids: list[str]) -> None:
+    def __init__(self, name: str, ids: list[str], wait: Wait, on_error: Callable[[str, Exception], None]) -> None:
         self.ids = ids
-        self._steps, self._name = steps, name
+        self._name, self._await, self._on_error = name, wait, on_error
         self._calls: Counter[str] = Counter()
         self._returned: set[str] = set()
 
@@ -34,16 +34,17 @@ class Children:
         """Returns the first child to succeed, or raises Unsuccessful if all have finished without success."""
         return self._wait("first success", timeout)[0]
 
+    def _next_wait(self, condition: str) -> str:
+        return f"{condition} of {self._name}" + (f" ({n + 1})" if (n := self._calls[condition]) else "")
+
     def _wait(self, condition: str, timeout: Duration) -> list[Child]:
         if condition in self._returned:
             raise InvalidArgumentError(f"the {condition} of step {self._name!r} was already returned: use await_all")
+        name = self._next_wait(condition)
         self._calls[condition] += 1
-        name = f"{condition} of {self._name}" + (f" ({n})" if (n := self._calls[condition]) > 1 else "")
         until = condition.upper().replace(" ", "_")
-        timed_out, rows = self._steps._await_children(name, self._name, until, timeout, len(self.ids))
-        children = [
-            Child(r["ordinal"] - 1, r["task_id"], r["status"], r["error"], r["result"], r["result_lost"]) for r in rows
-        ]
+        timed_out, rows = self._await(name, self._name, until, timeout, len(self.ids))
+        children = [as_child(row) for row in rows]
         if first := [child for child in children if rows[child.index]["first"]][:1]:
             self._returned.add(condition)
         error: ChildTimeout | Unsuccessful
@@ -59,5 +60,19 @@ class Children:
         else:
             return first or children
         error.children = children
-        self._steps._wait_failed(name, error)
+        self._on_error(name, error)
         raise error
+
+
+def as_child(row: dict[str, Any]) -> Child:
+    fields = row["ordinal"] - 1, row["task_id"], row["status"], row["error"]
+    if row["result_lost"]:
+        lost = UnknownTaskError(
+            f"child {row['task_id']} succeeded, but was deleted before it became a child; "
+            "to read its result, keep its retention at least as long as its window"
+        )
+        return Child(*fields, None, lost)
+    try:
+        return Child(*fields, readable_result(row["task_id"], row["result"]))
+    except NoKey as error:
+        return Child(*fields, None, error)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from .arguments import as_boolean, invalid
+from .caller import default_namespace
 from .connector import ConnectParams
 from .drivers import DriverName, check_name, env_driver
 from .errors import InvalidArgumentError
@@ -32,7 +33,7 @@ class Config:
 
     url: str = field(repr=False)
     queues: list[str]
-    namespace: str = "default"
+    namespace: str = field(default_factory=default_namespace)
     concurrency: int = 10
     lease: float = 30  # without a heartbeat for this long, other workers reclaim the tasks
     poll: float = 2  # between claims when no notification arrives
@@ -58,12 +59,10 @@ class Config:
     @classmethod
     def from_env(cls, queues: list[str], exit_when_empty: bool = False, **fields: Any) -> "Config":
         """Reads the settings that are not among fields from the environment."""
-        env = os.environ
         settings: dict[str, Any] = dict(
             url=fields["url"] if "url" in fields else env_required("DATABASE_URL"),
             driver=env_driver(),
             queues=queues,
-            namespace=env.get("PGQUEUE_NAMESPACE", cls.namespace),
             concurrency=env_number("CONCURRENCY", int, cls.concurrency),
             lease=env_number("LEASE_SECONDS", float, cls.lease),
             poll=env_number("POLL_SECONDS", float, cls.poll),

@@ -3,12 +3,10 @@
 import json
 import math
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from .child import Child
 from .times import Duration, interval, to_seconds
-
-if TYPE_CHECKING:
-    from .child import Child
 
 LONGEST_DELAY = 3650 * 86400  # seconds; the database shortens a longer delay to this
 
@@ -48,7 +46,7 @@ class SignalTimeout(Exception):
 class ChildTimeout(Exception):
     """The deadline of a wait came before the children had finished."""
 
-    children: "Sequence[Child]" = ()
+    children: Sequence[Child] = ()
 
 
 class ResultTimeout(TimeoutError):
@@ -62,7 +60,7 @@ class NoKey(Exception):
 class Unsuccessful(Exception):
     """An awaited task or child has ended without success. The message includes its last error."""
 
-    children: "Sequence[Child]" = ()  # after a wait for children, all of them
+    children: Sequence[Child] = ()  # after a wait for children, all of them
 
     def __init__(self, message: str, task_id: str | None = None, status: str | None = None) -> None:
         super().__init__(message)

@@ -1,5 +1,6 @@
 """The steps, signals and children of one task in memory. Each method _NAME stands in for the SQL function NAME."""
 
+import itertools
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -59,6 +60,7 @@ class MemoryStore:
         self._cursor, self._generation = cursor, str(uuid4())
         self._open: list[branch.Branch] = []
         self._decide: dict[str, Callable[[], dict[str, Any] | None]] = {}  # for each wait
+        self._positions = itertools.count(1)
         self._lock = threading.Lock()
 
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
@@ -105,9 +107,12 @@ class MemoryStore:
 
     def settle(self) -> None:
         """Ends the waits whose condition is met or whose deadline has passed."""
-        for name, decide in self._decide.items():
-            if self.steps[name]["state"] == "WAITING":
-                self.steps[name] |= decide() or {}
+        for name in sorted(self._decide, key=lambda name: self.steps[name]["deadline"]):
+            if self.steps[name]["state"] == "WAITING" and (outcome := self._decide[name]()):
+                self.steps[name] |= outcome | {"position": next(self._positions)}
+
+    def _save(self, name: str, **step: object) -> None:
+        self.steps[name] = step | {"position": next(self._positions)}
 
     def _guard(self) -> None:
         """No other worker can take the task."""
@@ -123,14 +128,16 @@ class MemoryStore:
         return Row(r="OK")
 
     def _get_checkpoint(self, errors: bool = False) -> Row:
-        return Row(generation=self._generation, steps=dumps(self.steps), progress=self.progress)
+        last = {"position": next(self._positions)}  # settle() has ended the waits that can end, so the others are equal
+        steps = {name: step | last if step["state"] == "WAITING" else step for name, step in self.steps.items()}
+        return Row(generation=self._generation, steps=dumps(steps), progress=self.progress)
 
     def _save_step(self, name: str, result: str) -> Row:
-        self.steps[name] = {"kind": "STEP", "state": "DONE", "result": loads(storable(result))}
+        self._save(name, kind="STEP", state="DONE", result=loads(storable(result)))
         return Row(created=True, result=result)
 
     def _save_step_error(self, name: str, error: str) -> None:
-        self.steps[name] = {"kind": "STEP", "state": "FAILED", "result": loads(error)}
+        self._save(name, kind="STEP", state="FAILED", result=loads(error))
 
     def _delete_step_errors(self, names: list[str]) -> None:
         for name in names:
@@ -160,7 +167,7 @@ class MemoryStore:
         if any(child.options.get("delay", "").startswith("-") for child in children):
             raise InvalidArgumentError("the delay of a child must not be negative")
         self.children[name] = children
-        self.steps[name] = {"kind": "CHILDREN", "state": "DONE", "result": [c.id for c in self.children[name]]}
+        self._save(name, kind="CHILDREN", state="DONE", result=[child.id for child in children])
         return Row(ids=dumps(self.steps[name]["result"]), warnings="[]")
 
     def _await_children(self, name: str, children: str, until: str, timeout: str) -> Row:

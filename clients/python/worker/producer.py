@@ -7,6 +7,7 @@ from typing import Any, Literal
 from uuid import UUID
 
 from .arguments import OMITTED, as_step_name, as_text
+from .caller import callers_namespace
 from .child import Status
 from .errors import BY_CODE, QueueError, UnknownTaskError
 from .key_checks import KeyChecks
@@ -82,8 +83,8 @@ def _enqueue(
 
     db is a cursor, connection or session of psycopg, asyncpg, Django or SQLAlchemy. The options are the arguments of
     the SQL function pgqueue.enqueue, and unique selects pgqueue.enqueue_unique. A rejected request raises a QueueError
-    and leaves the transaction usable. A key that is None, or a payload of which JSON drops data, gets a warning, and
-    with strict_keys is rejected.
+    and leaves the transaction usable. A key that is None gets a warning, and with strict_keys is rejected. In every
+    function, namespace defaults to the calling handler's, or else to PGQUEUE_NAMESPACE.
     """
     args = dict(locals())
     del args["db"], args["unique"], args["strict_keys"]
@@ -166,7 +167,8 @@ def _send_signal(
     row = yield call(db, "send_signal", args, "to_jsonb(r)")
     if row["disposition"] == "NOT_FOUND":
         task = f"task {task_id}" if task_id else f"pending task {task_name!r} with active key {active_key!r}"
-        raise UnknownTaskError(f"unknown task: there is no {task} in namespace {namespace or 'default'!r}")
+        namespace = namespace or callers_namespace() or "default"
+        raise UnknownTaskError(f"unknown task: there is no {task} in namespace {namespace!r}")
     return SignalReceipt(row["task_id"], row["disposition"], row["status"])
 
 

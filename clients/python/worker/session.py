@@ -11,6 +11,7 @@ from functools import wraps
 from typing import Any, NamedTuple, ParamSpec, TypeVar
 
 from .arguments import TYPES, encode
+from .caller import callers_namespace
 from .errors import translate
 from .values import loads
 
@@ -32,6 +33,8 @@ def call(db: object, function: str, args: Mapping[str, object], result: str | No
 
     Without the expression result, it returns the function's one row as it is, which costs the server less.
     """
+    if "namespace" in args and args["namespace"] is None:
+        args = {**args, "namespace": callers_namespace()}
     params, named = encode(args), []
     for name, value in params.items():
         named.append(f"{name} => %s::{'text[]' if isinstance(value, list) else 'text'}::{TYPES.get(name, 'text')}")

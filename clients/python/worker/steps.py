@@ -3,16 +3,18 @@
 import builtins
 import inspect
 import logging
+import math
 import threading
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 from uuid import UUID, uuid5
 
 from . import branch, error_copy
 from .arguments import as_interval, as_json, as_step_name, as_texts, invalid
+from .caller import Caller
 from .children import Children
 from .drivers import Cursor
 from .envelope import leave_if_encrypted
@@ -31,11 +33,10 @@ from .key_checks import KeyChecks
 from .notices import relay_once
 from .outcome import UnstorableResult, note_kept_steps
 from .request import Request, as_items
+from .store import Store
 from .times import Duration, to_seconds
+from .turns import postponed
 from .values import loads
-
-if TYPE_CHECKING:
-    from .task import Task
 
 log = logging.getLogger("pgqueue")
 GROUP: Any = getattr(builtins, "BaseExceptionGroup", ())  # new in Python 3.11
@@ -45,6 +46,23 @@ SPAWNED = """json_agg(task_id order by ordinal)::text as ids,
 MAX_CHILDREN_NAME = 175  # bytes, which leaves room for the names of the waits
 WAIT_COLUMNS = "to_jsonb(r)::text as wait, extract(epoch from delay) as delay"
 MAX_REFUSALS = 1000  # calls after the end of a run, before the handler counts as being in an endless loop
+
+
+class Host(Protocol):
+    """The task that the steps belong to."""
+
+    id: str
+    reason: Stopped | None
+    _caller: Caller
+    _store: Store
+
+    def check(self) -> None: ...
+
+    def stop(self, reason: Stopped) -> None: ...
+
+    def _call(self, function: str, args: dict[str, object], columns: str = "r") -> Any: ...
+
+    def _transaction(self) -> AbstractContextManager[Cursor]: ...
 
 
 class AlreadySaved(Exception):
@@ -73,7 +91,7 @@ class Step:
 class Steps:
     """Steps, sleeps and waits share their names, and each name can be used once in a run."""
 
-    def __init__(self, task: "Task") -> None:
+    def __init__(self, task: Host) -> None:
         self._task = task
         self._lock = threading.RLock()
         self._generation: UUID | None = None  # None until the checkpoint is loaded
@@ -107,10 +125,10 @@ class Steps:
     def spawn(self, name: str, requests: Iterable[Request]) -> Children:
         """Enqueues up to 10,000 child tasks exactly once. Later runs get the same children, whatever they pass."""
         with self._halting():
-            if len(as_step_name("name", name).encode()) > MAX_CHILDREN_NAME:
+            if len((name := as_step_name("name", name)).encode()) > MAX_CHILDREN_NAME:
                 raise invalid("name", name, f"at most {MAX_CHILDREN_NAME} bytes")
         if saved := self._begin(name, "CHILDREN"):
-            return Children(self, name, self._replay(name, saved))
+            return Children(name, self._replay(name, saved), self._await_children, self._wait_failed)
         with self._recording(name):
             items = as_items(requests, KeyChecks(self._task._caller.strict_keys))
             args: dict[str, object] = {"name": name, "items": as_json("requests", items)}
@@ -123,7 +141,7 @@ class Steps:
                 raise
         for warning in filter(None, loads(row.warnings) or []):
             relay_once(warning)
-        return Children(self, name, loads(row.ids) or [])
+        return Children(name, loads(row.ids) or [], self._await_children, self._wait_failed)
 
     @contextmanager
     def _run(self, name: str) -> Iterator[Step]:
@@ -225,7 +243,7 @@ class Steps:
             wait = loads(row.wait)
         if wait["state"] == "WAITING":
             with self._lock:
-                self._delays[branch.current()] = float(row.delay)
+                postponed.get(self._delays)[branch.current()] = float(row.delay)
             raise Suspended(f"suspended at {args['name']!r}")
         return wait
 
@@ -265,6 +283,19 @@ class Steps:
             self._saved, self._generation = loads(row.steps), UUID(row.generation)
             for step in self._saved.values():
                 leave_if_encrypted(step["result"])
+
+    def _prepare(self) -> None:
+        """Loads the checkpoint for _position, before any step begins."""
+        with self._lock:
+            self._check()
+            with self._halting():
+                self._task.check()
+                self._load()
+
+    def _position(self, name: str) -> float:
+        """What earlier runs have stored comes first, in the order in which it ended."""
+        saved = self._saved.get(name) if isinstance(name, str) else None  # _begin rejects other names
+        return float(saved["position"]) if saved else math.inf
 
     def _result(self, name: str, step: Step) -> Any:
         return self._replay(name, step.saved) if step.saved else step.result

@@ -10,6 +10,7 @@ from uuid import uuid4
 
 from .aio import AsyncHandler
 from .arguments import as_boolean, as_json, as_sent_json, as_step_name
+from .caller import default_namespace
 from .child import Status
 from .config import Config
 from .drivers import Cursor
@@ -118,7 +119,7 @@ class TestTask:
         row, store = self._row, self._store
         row.lease_number, row.attempt = row.lease_number + 1, store.attempt
         row.run_after = row.claimed_at = row.created_at + store.now
-        attempt = Attempt(row, Config.namespace, "test", store, loop, self._strict_keys)
+        attempt = Attempt(row, default_namespace(), "test", store, loop, self._strict_keys)
         recorded = attempt.run(self._handler, self._hooks)
         assert recorded  # only a worker can lose a task
         self.status, error = recorded

@@ -1,15 +1,28 @@
 """JSON that changes no number, in either direction."""
 
+import inspect
 import json
 import math
-from collections.abc import Collection
+from collections.abc import AsyncIterator, Collection, Iterator
 from datetime import date
 from decimal import Decimal
-from typing import Any
+from functools import partial
+from typing import Any, NoReturn
 from uuid import UUID
 
 MAX_DIGITS, MAX_SCALE = 131072, 16383  # of PostgreSQL's numeric, before and after the point
-encode_scalar = json.JSONEncoder(allow_nan=False, ensure_ascii=False).encode
+
+
+def refuse(value: object) -> NoReturn:
+    kind = type(value).__name__
+    if inspect.isawaitable(value):
+        raise TypeError(f"it holds a {kind} that was not awaited; use await or asyncio.gather")
+    if inspect.isroutine(value) or isinstance(value, partial | Iterator | AsyncIterator):
+        raise TypeError(f"it holds a {kind}, whose work has not run; call it or iterate over it")
+    raise TypeError(f"Object of type {kind} is not JSON serializable")
+
+
+encode_scalar = json.JSONEncoder(allow_nan=False, ensure_ascii=False, default=refuse).encode
 
 
 class ExactFloat(float):
@@ -90,7 +103,7 @@ def dump_scalar(value: object, exponents: bool) -> str:
 
 
 def find_loss(value: object) -> str | None:
-    """Describes data that is missing from the JSON of value, which dumps() must have accepted."""
+    """Describes data that is missing from the JSON of value, which dumps() or Django must have accepted."""
     pending = [value]
     while pending:
         if not isinstance(value := pending.pop(), dict | list | tuple):
@@ -98,8 +111,9 @@ def find_loss(value: object) -> str | None:
         if not value and type(value).__dictoffset__ and any(is_data(*attribute) for attribute in vars(value).items()):
             return f"the attributes of a {type(value).__name__}"
         if isinstance(value, dict):
-            if not all(isinstance(key, str) for key in value) and len(set(map(dump_key, value))) < len(value):
-                return 'one of two keys with the same text, such as 1 and "1",'
+            keys = (key.decode() if isinstance(key, bytes) else key for key in value)  # as Django does
+            if not all(isinstance(key, str) for key in value) and len(set(map(dump_key, keys))) < len(value):
+                return 'one of two keys with the same text, such as 1 and "1"'
             getlist = getattr(type(value), "getlist", None)  # the form data of Django and Flask
             if getlist and any(len(getlist(value, key)) > 1 for key in value):
                 return f"the repeated values of a {type(value).__name__}"

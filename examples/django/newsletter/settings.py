@@ -19,7 +19,7 @@ TASKS = {
     "default": {
         "BACKEND": "pgqueue.django.PgqueueBackend",
         # A worker takes every task in its queues. The namespace keeps it from those of the other examples.
-        "OPTIONS": {"NAMESPACE": "newsletter", "MAX_ATTEMPTS": 5, "STRICT_KEYS": True},
+        "OPTIONS": {"NAMESPACE": "newsletter", "MAX_ATTEMPTS": 5},
     }
 }
 

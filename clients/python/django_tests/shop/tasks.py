@@ -5,6 +5,7 @@ from contextlib import suppress
 from api import TaskContext, task
 from asgiref.sync import sync_to_async
 from django.db import connection, connections, transaction
+from django.http import QueryDict
 from pgqueue import Snooze
 from pgqueue.django import current_task, unique
 
@@ -158,6 +159,11 @@ async def forever() -> None:
 def read_line() -> str:
     print("reading", flush=True)
     return input()
+
+
+@task
+def receipt(shop: int | None, user: int | None = None, email: str = "") -> object:
+    return QueryDict("id=1&id=9")
 
 
 @unique(latest=True, key=["article"])

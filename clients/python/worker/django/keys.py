@@ -61,6 +61,21 @@ def choose(task: Task, names: Sequence[str], args: Sequence[object], kwargs: Map
     return dict(json.loads(json.dumps({name: normalize_json(bound.arguments[name]) for name in names})))
 
 
+def check_present(task: Task, key: Mapping[str, object], args: Sequence[object], kwargs: Mapping[str, object]) -> None:
+    """Rejects a unique key that lacks a value, such as the ID of a guest, if that could merge different calls."""
+    missing = [name for name, value in key.items() if value in (None, "")]
+    if not missing or signature(task).parameters.keys() <= key.keys():
+        return
+    if len(missing) < len(key):  # the other parts identify something, and a default is the function's own choice
+        passed = signature(task).bind(*args, **kwargs).arguments
+        missing = [name for name in missing if key[name] is None and name in passed]
+    if missing:
+        raise InvalidKeyError(
+            f"the key of {task.module_path} needs a value, but {missing[0]} is {key[missing[0]]!r}, so different calls "
+            'would count as duplicates; if they are, pass a value such as "all"'
+        )
+
+
 def active_key(values: Mapping[str, object]) -> str:
     """Pending tasks have these keys, so their form must never change."""
     text = json.dumps(values, sort_keys=True)

@@ -6,8 +6,8 @@ from typing import Any
 from django.db import OperationalError, transaction
 
 from .. import session
+from ..caller import note_enqueue
 from ..errors import RaceError
-from ..key_checks import note_enqueue
 from ..notices import warn_once
 from ..producer import RECEIPTS, Receipt, receipt, rejection
 from ..request import as_items

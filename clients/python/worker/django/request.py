@@ -5,13 +5,11 @@ from typing import Any
 
 from django.utils import timezone
 
-from ..arguments import as_json
-from ..errors import InvalidKeyError
-from ..notices import warn_once
+from ..arguments import as_json, check_kept
 from ..request import Request
-from ..values import Encoded, find_loss
+from ..values import Encoded
 from .compat import Task, normalize_json
-from .keys import active_key, check_names, choose
+from .keys import active_key, check_names, check_present, choose
 from .options import Options, Uniqueness
 from .uniqueness import uniqueness_of
 
@@ -24,6 +22,7 @@ class Call:
         # SQL derives the key of a bare @unique from the task's name, its queue and this payload.
         self.payload = {"backend": options.alias, "args": normalize_json(args), "kwargs": normalize_json(kwargs)}
         encoded = Encoded(as_json("payload", self.payload))  # keeps 1e16 a float
+        check_kept(f"the arguments of {task.module_path}", [args, kwargs])  # normalize_json drops data too
         run_after = task.run_after
         if run_after is not None and timezone.is_naive(run_after):  # USE_TZ is off
             run_after = timezone.make_aware(run_after, timezone.get_default_timezone())
@@ -46,25 +45,11 @@ class Call:
         fields: dict[str, Any] = {"unique": True, "on_duplicate": "LATEST" if rule.latest else None}
         if self._task.run_after is None:
             fields |= {"delay": rule.debounce, "delay_at_most": rule.max_delay}
-        if loss := self._loss():
-            self._doubt(f"JSON drops {loss} in its arguments, so different calls can count as duplicates")
         if rule.key is not None:
             values = choose(self._task, rule.key, self._args, self._kwargs)
-            if values and all(value in (None, "") for value in values.values()):
-                self._doubt(f"its key ({', '.join(values)}) is None or empty, so all such calls count as duplicates")
+            check_present(self._task, values, self._args, self._kwargs)
             fields["active_key"] = active_key(values)
         return fields
-
-    def _loss(self) -> str | None:
-        try:
-            return find_loss([self._args, self._kwargs])
-        except TypeError:  # a dict has bytes as keys, which Django accepts and decodes
-            return find_loss(self.payload)
-
-    def _doubt(self, problem: str) -> None:
-        if self._options.strict_keys:
-            raise InvalidKeyError(f"{self._task.module_path}: {problem}")
-        warn_once(self._task.module_path, f"{problem}. The option STRICT_KEYS makes this an error")
 
 
 def check_keys(options: Options, task: Task) -> None:

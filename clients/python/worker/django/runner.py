@@ -10,6 +10,7 @@ from weakref import WeakKeyDictionary
 from django.utils.module_loading import import_string
 
 from ..aio import AsyncTask
+from ..arguments import check_kept
 from ..errors import Snooze
 from ..notices import warn_once
 from ..outcome import UnstorableResult, outcome
@@ -111,7 +112,9 @@ def find_or_leave(run: Task) -> Definition:
 
 def normalize_result(value: object) -> object:
     try:
-        return normalize_json(value)
+        normalized = normalize_json(value)
+        check_kept("result", value)
+        return normalized
     except Exception as error:
         unstorable = UnstorableResult("the task", error)
         unstorable.pgqueue_error_type = class_path(type(error))  # as Django's own backend reports it
