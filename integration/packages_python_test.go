@@ -53,7 +53,7 @@ func installPython(t *testing.T, source string) {
 	wheel := filepath.Join(archives, "pgqueue-"+projectVersion(t)+"-py3-none-any.whl")
 	for way, spec := range map[string]string{"git": "pgqueue[psycopg] @ " + url, "path": path + "[psycopg]", "wheel": wheel} {
 		t.Run(way, func(t *testing.T) {
-			python, site := pythonEnvironment(t, base, "psycopg", "psycopg_c", "typing_extensions", "asyncpg")
+			python, site := pythonEnvironment(t, base, "psycopg", "psycopg_c", "typing_extensions", "asyncpg", "sqlalchemy")
 			pip(t, "install", "--no-compile", "--target", site, spec)
 			wantInstalled(t, filepath.Join(site, "pgqueue"), "../clients/python/worker")
 			wantMetadata(t, python)

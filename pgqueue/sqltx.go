@@ -68,6 +68,8 @@ func NewSQLClient(ctx context.Context, db *sql.DB, config Config) (*Client, erro
 // StepSQL is like [StepTx], for code that uses database/sql, such as GORM or sqlc's. The transaction comes from db, which must connect to
 // the queue's database, with a role that has the privileges of pgqueue.grant_worker.
 // Session settings that f changes stay on the connection: use SET LOCAL, or reset them.
+//
+// tx cannot refuse a ROLLBACK in f's own SQL, after which writes commit by themselves. That discards the task.
 func StepSQL[T, R any](
 	ctx context.Context, task *Task[T], db *sql.DB, name string, f func(ctx context.Context, tx *sql.Tx) (R, error),
 ) (R, error) {

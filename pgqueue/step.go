@@ -22,9 +22,6 @@ import (
 // ErrSignalTimeout is returned by AwaitSignal and AwaitAnySignal if no signal arrives within the timeout.
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
-var errStepEndedTx = errors.New("its function called Commit or Rollback; remove that call, because pgqueue commits the transaction " +
-	"together with the step. A retry would repeat any writes that were committed")
-
 // Step returns the stored result of the named step, or runs f and stores its result as JSON. If the result cannot be stored and decoded
 // again, the task is discarded. Even the first run gets the decoded value, which lacks unexported fields. If R is a struct with only such
 // fields, or a pointer to or collection of those, f does not run, and the attempt fails with [ErrInvalidArgument].
@@ -59,9 +56,9 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 }
 
 // StepTx is like [Step], but commits the step together with f's writes to tx, which therefore happen exactly once. The transaction comes
-// from the client's pool, at its default isolation level, and is repeated after a serialization failure. f must have no other effects, and must not
-// end the transaction: if the step cannot be saved because f called Commit or Rollback, the task is discarded. If f then returns an
-// error of its own, or its context has ended, the attempt fails as usual instead.
+// from the client's pool, at its default isolation level, and is repeated after a serialization failure. f must have no other effects.
+// A commit or rollback in f fails the attempt with nothing written; use tx.Begin for a savepoint. After a rollback through tx.Conn, later
+// writes on that connection commit by themselves, so the task is discarded instead.
 // If the worker loses its lease, the transaction is terminated as described for [Task.Guard].
 //
 // tx works only until f returns, and later calls fail. Unread rows, or a goroutine that is still in a call, fail the attempt.
@@ -75,21 +72,18 @@ func StepTx[T, R any](ctx context.Context, task *Task[T], name string, f func(ct
 // stepInTx runs a step in a transaction of db, or of the client's pool if db is nil; see checkpoint.Store.
 func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.DB, f func(tx gen.DB) (R, error)) (R, error) {
 	return step[R](ctx, steps, gen.StepKindStep, name, func() (text json.RawMessage, failure, err error) {
-		var ended bool
 		text, err = steps.store.SaveTx(ctx, name, db, func(tx gen.DB) (json.RawMessage, error) {
 			var result R
 			if result, failure = f(tx); failure != nil {
-				if txEnded(failure) { // it may be about another transaction
-					_, probe := tx.Exec(ctx, "")
-					ended = txEnded(probe)
-				}
 				return nil, failure
 			}
 			return encodeValue("result", result)
 		})
-		// database/sql also ends a transaction when its context ends, which is no mistake of f.
-		if (ended || failure == nil && txEnded(err)) && ctx.Err() == nil {
-			return nil, nil, forceDiscard(errStepEndedTx)
+		switch {
+		case errors.Is(err, conn.ErrTxEscaped):
+			return nil, nil, forceDiscard(err)
+		case errors.Is(err, conn.ErrTxEnded):
+			return nil, nil, err
 		}
 		// Return err as the step's own failure if f failed, or if the transaction failed for a reason that f's writes may have caused, such
 		// as a deferred constraint. Three errors are not blamed on f's writes, and are returned as errors in storing the result instead: an
@@ -100,8 +94,6 @@ func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.
 		return nil, nil, err
 	})
 }
-
-func txEnded(err error) bool { return errors.Is(err, sql.ErrTxDone) || errors.Is(err, pgx.ErrTxClosed) }
 
 // step returns the result or error that an earlier run stored for the named step. If there is none, it calls execute, which runs the step's
 // function and stores the result. execute has two error results: failure is the function's own error, and err is an error in storing the

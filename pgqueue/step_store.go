@@ -65,11 +65,11 @@ func (s stepStore) SaveTx(ctx context.Context, name string, db *sql.DB, f func(g
 	first := s.run.lease.lockQuery()
 	for try := 1; ; try++ {
 		var saved gen.SavedStep
-		err := s.transact(ctx, db, first, func(tx gen.DB) error {
-			result, err := f(tx)
-			if err != nil {
-				return err
-			}
+		var result json.RawMessage
+		err := s.transact(ctx, db, first, func(tx gen.DB) (err error) {
+			result, err = f(tx)
+			return err
+		}, func(tx gen.DB) (err error) {
 			if saved, err = s.save(ctx, s.run.worker.beforeCommit(s.run.lease.bind(tx)), name, result); err == nil && !saved.Created {
 				return errAlreadySaved
 			}
@@ -78,34 +78,32 @@ func (s stepStore) SaveTx(ctx context.Context, name string, db *sql.DB, f func(g
 		if err == nil || errors.Is(err, errAlreadySaved) {
 			return saved.Result, nil
 		}
-		server := serverError(err)
-		if server != nil && server.Code == codeActiveTransaction && first != "" {
-			// f ran SET TRANSACTION, which PostgreSQL allows only before a transaction's first query. So try again without ours.
+		if conn.NeedsFirstQuery(err) && first != "" {
 			first = ""
 			continue
 		}
+		server := serverError(err)
 		if server == nil || server.Code != codeRace && !raceOnCitus(server) || try >= maxStepTries || !sleep(ctx, rand.N(time.Millisecond<<try)) {
 			return nil, err
 		}
 	}
 }
 
-// transact runs the query first, unless it is empty, and then f, in a transaction of db. If db is nil, it uses the client's pool.
-func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f func(gen.DB) error) error {
-	if db == nil {
-		var options pgx.TxOptions
-		if first != "" {
-			options.BeginQuery = "begin; " + first //sql:connection
-		}
-		return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error { return f(tx) })
+// transact runs the query first, unless it is empty, and then f and save, in a transaction of db. If db is nil, it uses the client's pool.
+func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f, save func(gen.DB) error) error {
+	if db != nil {
+		return conn.LendSQL(ctx, db, first, f, save)
 	}
-	return conn.TransactSQL(ctx, db, sql.TxOptions{}, func(tx gen.DB) error {
-		if first != "" {
-			if _, err := tx.Exec(ctx, first); err != nil {
-				return err
-			}
+	var options pgx.TxOptions
+	if first != "" {
+		options.BeginQuery = "begin; " + first + "; " + conn.HoldQuery //sql:connection
+		options.CommitQuery = conn.ReleaseQuery + "; commit"           //sql:connection
+	}
+	return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error {
+		if err := f(tx); err != nil {
+			return err
 		}
-		return f(tx)
+		return save(tx)
 	})
 }
 

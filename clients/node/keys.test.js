@@ -117,20 +117,6 @@ test('a delay of zero makes a waiting task due', async () => {
   assert.deepEqual(await rows('select run_after <= now() from pgqueue.task_view'), [[true]]);
 });
 
-test('completing on a pool gets a warning', async () => {
-  const handlers = {
-    pooled: (task) => task.complete(pool),
-    right: (task) => task.transaction((db) => task.complete(db)),
-  };
-  const lines = await withWorker({}, handlers, async () => {
-    for (const name of ['pooled', 'pooled', 'right']) await perform(name);
-  });
-  assert.deepEqual(
-    lines.filter(({ message }) => message.includes('got a pool')).map(({ taskName }) => taskName),
-    ['pooled'],
-  );
-});
-
 test('only a handler that gets itself back is warned, and both remedies work', async (t) => {
   const again = async (db, { name }, options) =>
     (await enqueue(db, name, null, { activeKey: 'k', delay: 3600, ...options })).disposition;

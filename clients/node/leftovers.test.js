@@ -121,7 +121,7 @@ test('libraries accept the client', () => withTasks({}, async (run) => {
     const connect = async () => Object.assign(db, { release: ignore });
     await new Kysely({ dialect: new PostgresDialect({ pool: { connect } }) }).insertInto('shop_order').values({ id: 2 }).execute();
     await enqueue(db, 'other', null, { queue: 'other' });
-    await drizzle(db).transaction((tx) => tx.execute('insert into shop_order values (3)')); // commits early
+    await drizzle(db).transaction((tx) => tx.execute('insert into shop_order values (3)'));
     await task.complete(db);
   }));
   assert.deepEqual(await takeOrders(), [1, 2, 3]);
@@ -184,7 +184,7 @@ test('a transaction that rolls back is no success', (t) => withTasks({}, async (
     await task.complete(db, 'done');
     await db.query(after);
   }));
-  for (const undo of ['rollback to a', 'rollback', 'rollback and chain']) {
+  for (const undo of ['rollback to a', 'select 1; rollback to a']) {
     await assert.rejects(around('savepoint a', undo), { status: 'FAILED', message: /rolled back the completion/ });
   }
   assert.equal(await around('select', 'savepoint a; rollback to a'), 'done');
@@ -197,11 +197,6 @@ test('a handler can spy on its client, and change its role after complete', (t) 
     await db.query('set local role pg_monitor; savepoint a; rollback to a');
     assert.equal(spy.mock.callCount(), 2);
   })), 'done');
-}));
-
-test('a step may give its writes up after an error', () => withTasks({}, async (run) => {
-  const giveUp = (db) => db.query(FAILING).catch(() => db.query('rollback')).then(() => 'duplicate');
-  assert.equal(await run((task) => task.steps.transaction('step', giveUp)), 'duplicate');
 }));
 
 test('a step that is already saved rolls back its writes', () => withTasks({}, async (run) => {

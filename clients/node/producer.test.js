@@ -1,52 +1,14 @@
 // Tests the functions that take a db: enqueues, signals and declarations.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { drizzle } from 'drizzle-orm/node-postgres';
-import { drizzle as drizzlePostgres } from 'drizzle-orm/postgres-js';
-import knex from 'knex';
-import { CompiledQuery, Kysely, ParseJSONResultsPlugin, PostgresDialect } from 'kysely';
-import pg from 'pg';
-import postgres from 'postgres';
-import { Sequelize } from 'sequelize';
-import { DataSource } from 'typeorm';
 import { pool, rows, until, url } from './fixture.js';
+import { openLibraries } from './libraries-fixture.js';
 import * as pgqueue from './worker/index.js';
 
 const { declareSchedules, declareTask, enqueue, enqueueMany, sendSignal } = pgqueue;
-const builder = knex({ client: 'pg', connection: { connectionString: url } });
-const kysely = new Kysely({ dialect: new PostgresDialect({ pool }), plugins: [new ParseJSONResultsPlugin()] });
-const { host, port, user: username, password, database } = new pg.Client(url);
-const server = { host, port, username, password, database };
-const postgresJs = postgres({ ...server, transform: postgres.pascal, fetch_types: false });
-const onPostgresJs = drizzlePostgres(postgres(server));
-const sequelize = new Sequelize({ ...server, dialect: 'postgres', logging: false });
-const typeorm = await new DataSource({ ...server, type: 'postgres' }).initialize();
+const { transactions, pools: instances, builder, kysely, close } = await openLibraries(url);
 
-after(() =>
-  Promise.all([builder.destroy(), postgresJs.end(), onPostgresJs.$client.end(), sequelize.close(), typeorm.destroy()]),
-);
-
-// Each calls work with the db argument and a function that runs SQL, and commits unless work throws.
-const transactions = {
-  async pg(work) {
-    const client = await pool.connect();
-    try {
-      await client.query('begin');
-      await work(client, (sql) => client.query(sql));
-      await client.query('commit');
-    } finally {
-      client.release(true); // rolls back
-    }
-  },
-  knex: (work) => builder.transaction((trx) => work(trx, (sql) => trx.raw(sql))),
-  kysely: (work) => kysely.transaction().execute((trx) => work(trx, (sql) => trx.executeQuery(CompiledQuery.raw(sql)))),
-  drizzle: (work) => drizzle(pool).transaction((tx) => work(tx, (sql) => tx.execute(sql))),
-  'drizzle on postgres.js': (work) => onPostgresJs.transaction((tx) => work(tx, (sql) => tx.execute(sql))),
-  'postgres.js': (work) => postgresJs.begin((tx) => work(tx, (sql) => tx.unsafe(sql))),
-  typeorm: (work) => typeorm.transaction((manager) => work(manager, (sql) => manager.query(sql))),
-  sequelize: (work) =>
-    sequelize.transaction((transaction) => work(transaction, (sql) => sequelize.query(sql, { transaction }))),
-};
+after(close);
 
 for (const [name, transaction] of Object.entries(transactions)) {
   test(`awaitResult does not wait in a transaction of ${name}`, () => transaction(async (db) => {
@@ -90,6 +52,25 @@ for (const [name, transaction] of Object.entries(transactions)) {
     }), pgqueue.StandbyError);
   });
 
+  test(`a task is read, cancelled and retried in a transaction of ${name}`, async () => {
+    const runAfter = new Date('2100-01-02T03:04:05.678Z');
+    const { taskId } = await enqueue(pool, 'mail', { user_id: 2n ** 70n }, { runAfter, activeKey: 'k' });
+    await assert.rejects(transaction(async (db) => {
+      assert.equal(await pgqueue.cancel(db, taskId), 'DISCARDED');
+      await pgqueue.cancel(db, taskId, { force: true });
+    }), pgqueue.InvalidStateError);
+    await transaction(async (db) => {
+      const task = await pgqueue.getTask(db, taskId);
+      assert.deepEqual([task.status, task.runAfter, task.finishedAt, task.activeKey, task.resourceKeys, String(task.payload.user_id)],
+        ['READY', runAfter, null, 'k', [], String(2n ** 70n)]);
+      assert.equal(await pgqueue.getTask(db, taskId, { namespace: 'other' }), null);
+      await pgqueue.cancel(db, taskId);
+      assert.deepEqual(await pgqueue.retry(db, taskId, { startOver: true }), { taskId, holdsKey: true, keyHolderId: null, waitingTasks: 0 });
+      await assert.rejects(pgqueue.retry(db, undefined), pgqueue.InvalidArgumentError);
+    });
+    await assert.rejects(transaction((db) => pgqueue.retry(db, taskId, { namespace: 'other' })), pgqueue.UnknownTaskError);
+  });
+
   test(`an enqueue through ${name} runs once, and its receipts keep their order`, async () => {
     const priorities = Array.from({ length: 200 }, (_, i) => (37 * i) % 100);
     await transaction(async (db) => {
@@ -120,12 +101,10 @@ for (const [name, transaction] of Object.entries(transactions)) {
 }
 
 test('awaitResult outlasts a lost connection of each library', async () => {
-  const instances = [pool, builder, drizzle(pool), onPostgresJs, postgresJs, typeorm, sequelize, kysely];
   const blocked = "from pg_stat_activity where datname = current_database() and wait_event = 'relation'";
   const { taskId } = await enqueue(pool, 'mail');
   await rows("select pgqueue.complete(id, lease_number, '7') from pgqueue.claim(pgqueue.open_lease('test'))");
   let results;
-  pool.on('error', () => {}); // as pg requires
   await transactions.pg(async (db) => {
     await db.query('lock table pgqueue.task_live');
     results = Promise.all(

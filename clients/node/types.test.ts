@@ -8,7 +8,7 @@ import type { Logger } from 'pino';
 import type { Sql, TransactionSql } from 'postgres';
 import type { Sequelize, Transaction as SequelizeTransaction } from 'sequelize';
 import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
-import { declareSchedules, enqueue, enqueueMany, type LargeInteger, type Steps, Worker } from 'pgqueue';
+import { cancel, declareSchedules, enqueue, enqueueMany, getTask, type LargeInteger, retry, type Steps, Worker } from 'pgqueue';
 
 declare module 'pgqueue' {
   interface Tasks {
@@ -42,7 +42,10 @@ export async function check(pool: Pool, steps: Steps, db: Db, logger: Logger) {
   new Worker({ pool, queues: [], logger: console }, {
     refund: ({ payload }): { account: number | LargeInteger; at: string; note?: string } => payload,
   });
+  new Worker({ pool, queues: [] }, { report: (task) => task.complete(db, 1) });
   return [
+    (await getTask(db, 'id'))?.finishedAt?.getTime(),
+    await cancel(db, 'id', { force: true }) === 'RUNNING' || (await retry(db, 'id', { startOver: true })).keyHolderId,
     (await enqueueMany(db, [{ taskName: 'report' }, { taskName: 'fulfill_order', payload: { order_id: 1 }, after: [1] }]))[0].taskId,
     // @ts-expect-error: it may be an error
     (await enqueueMany(db, [], { continueOnConflict: true }))[0].taskId,

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
 	"github.com/pgqueue/pgqueue/integration/internal/sqldb"
 	"github.com/pgqueue/pgqueue/internal/slow"
@@ -153,48 +151,6 @@ func TestE2_StepSQL(t *testing.T) {
 		NoError(t, unit.Run().Err)
 		if n := Value[int](t, h.Admin, "select count(*) from pgqueue.task where namespace = 'unit'"); n != 1 {
 			t.Errorf("a simulated crash leaves %d writes", n)
-		}
-	})
-}
-
-func TestE2_StepEndsItsTransaction(t *testing.T) {
-	t.Parallel()
-	forSQLDrivers(t, func(t *testing.T, h *ClientEnv, db *sql.DB) {
-		w, refund := h.NewWorker(), pgqueue.Define("refund", pgqueue.TaskOptions[string]{MaxAttempts: 1})
-		pgqueue.Handle(w, refund, func(ctx context.Context, task *pgqueue.Task[string]) error {
-			if task.Args == "pgx" {
-				return ErrorOf(pgqueue.StepTx(ctx, task, "s", func(ctx context.Context, tx pgx.Tx) (bool, error) { return true, tx.Commit(ctx) }))
-			}
-			ctx, cancel := context.WithCancel(ctx)
-			defer cancel()
-			return ErrorOf(pgqueue.StepSQL(ctx, task, db, "s", func(ctx context.Context, tx *sql.Tx) (bool, error) {
-				switch task.Args {
-				case "commit and continue":
-					return true, errors.Join(tx.Commit(), ErrorOf(tx.ExecContext(ctx, "select")))
-				case "roll back and fail":
-					return false, errors.Join(tx.Rollback(), errors.New("declined"))
-				case "another transaction":
-					return false, sql.ErrTxDone
-				case "cancel":
-					cancel()
-					return false, sql.ErrTxDone
-				}
-				return true, tx.Commit()
-			}))
-		})
-		StartWorker(t, w)
-		for does, want := range map[string]pgqueue.TaskStatus{
-			"commit": pgqueue.Discarded, "pgx": pgqueue.Discarded, "commit and continue": pgqueue.Discarded,
-			"roll back and fail": pgqueue.Failed, "another transaction": pgqueue.Failed, "cancel": pgqueue.Failed,
-		} {
-			receipt, err := refund.Enqueue(t.Context(), h.Client, does)
-			NoError(t, err)
-			ended := h.AwaitTask(t, receipt.TaskID, "ended", func(task *pgqueue.TaskInfo) bool { return task.FinishedAt != nil })
-			if ended.Status != want {
-				t.Errorf("%s: the task is %s, want %s", does, ended.Status, want)
-			} else if want == pgqueue.Discarded {
-				WantInOutput(t, *h.OnlyAttempt(t, ended.ID).Error, `step "s"`, "called Commit or Rollback")
-			}
 		}
 	})
 }

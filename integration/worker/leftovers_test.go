@@ -277,9 +277,6 @@ func TestL43_RolledBackStepIsNotSaved(t *testing.T) {
 				r.run(t, want, inStepSQL(db, func(ctx context.Context, tx *sql.Tx) error { return ignoringErrors(ctx, pgqueue.SQLTx(tx)) }))
 			})
 		}
-		r.run(t, pgqueue.Successful, inStepTx(func(ctx context.Context, tx pgx.Tx) error { // It gives its writes up.
-			return ErrorOf(tx.Exec(ctx, "rollback"))
-		}))
 	})
 }
 
@@ -292,7 +289,7 @@ const armingStatement = "select 'arm'"
 func (f failBeforeCommit) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	if data.SQL == armingStatement {
 		f.armed.Store(conn)
-	} else if data.SQL == "commit" && f.armed.CompareAndSwap(conn, nil) {
+	} else if strings.HasSuffix(data.SQL, "commit") && f.armed.CompareAndSwap(conn, nil) {
 		_ = conn.PgConn().Exec(ctx, failingStatement).Close() // it must fail
 	}
 	return ctx

@@ -128,9 +128,15 @@ func (m *Memory) SaveTx(ctx context.Context, name string, db *sql.DB, f func(gen
 	}
 	switch {
 	case db != nil:
-		err = conn.TransactSQL(ctx, db, sql.TxOptions{}, run)
+		nothing := func(gen.DB) error { return nil }
+		err = conn.LendSQL(ctx, db, "select", run, nothing) //sql:connection
+		if conn.NeedsFirstQuery(err) {
+			err = conn.LendSQL(ctx, db, "", run, nothing)
+		}
 	case m.Pool != nil:
-		err = pgx.BeginFunc(ctx, m.Pool, func(tx pgx.Tx) error { return run(tx) })
+		err = m.Pool.AcquireFunc(ctx, func(pooled *pgxpool.Conn) error {
+			return conn.Lend(ctx, pooled, pgx.TxOptions{}, func(tx pgx.Tx) error { return run(tx) })
+		})
 	default:
 		err = errors.New("pgqueue: StepTx needs a database: call UsePool or SaveStep on a pgqueuetest.Task")
 	}

@@ -152,8 +152,11 @@ export abstract class Task<Payload = any> {
   readonly steps: Steps;
   /** Runs work in a transaction that commits only while this worker owns the task. Stopping the task aborts it. */
   transaction<T>(work: (client: Client) => Promise<T>): Promise<T>;
-  /** Completes the task atomically with the other writes of transaction(). */
-  complete(client: Client, result?: unknown): Promise<void>;
+  /**
+   * Completes the task atomically with the other writes of db: the client of transaction(), or a transaction of your own library.
+   * Unless that commits, the attempt fails. A pool is refused.
+   */
+  complete(db: Queryable, result?: unknown): Promise<void>;
   /** Reads the last value that any attempt passed to setProgress(), or null. */
   getProgress(): Promise<any>;
   /** Stores any JSON value. Inside a transaction of this task, it commits with that transaction. */
@@ -323,6 +326,77 @@ export interface AwaitOptions {
 
 /** Returns a task's result, or throws Unsuccessful, UnknownTaskError or ResultTimeout. In a transaction, it throws InvalidStateError instead of waiting. */
 export function awaitResult<Result = any>(db: Queryable, taskId: string, options?: AwaitOptions): Promise<Result>;
+
+/** The columns of pgqueue.task_view. */
+export interface TaskInfo {
+  namespace: string;
+  id: string;
+  name: string;
+  queue: string;
+  status: Status;
+  waitsFor: string | null;
+  priority: number;
+  attempt: number;
+  maxAttempts: number;
+  runAfter: Date;
+  scheduledAt: Date | null;
+  createdAt: Date;
+  startedAt: Date | null;
+  finishedAt: Date | null;
+  cancelRequestedAt: Date | null;
+  leaseId: string | null;
+  leaseNumber: number;
+  worker: string | null;
+  leaseExpiresAt: Date | null;
+  activeKey: string | null;
+  payload: any;
+  metadata: any;
+  resourceKeys: string[];
+  policy: any;
+  result: any;
+  progress: any;
+}
+
+/** Returns a task, or null if it is unknown or pruned. Throws NoKey if it is encrypted. The role needs grant_reader. */
+export function getTask(db: Queryable, taskId: string, options?: { namespace?: string }): Promise<TaskInfo | null>;
+
+export interface CancelOptions {
+  /** Discards a RUNNING task at once, and frees its keys although its handler may still be running. */
+  force?: boolean;
+  namespace?: string;
+}
+
+/**
+ * Cancels a task in db's transaction, and returns DISCARDED, or RUNNING if its handler has yet to stop.
+ * Throws UnknownTaskError, or InvalidStateError if it has finished. The role needs grant_admin.
+ */
+export function cancel(db: Queryable, taskId: string, options?: CancelOptions): Promise<Status>;
+
+/** Arguments of the SQL function pgqueue.retry. */
+export interface RetryOptions {
+  /** Deletes the task's steps, signals and progress. */
+  startOver?: boolean;
+  ignoreMembers?: boolean;
+  ignoreFailureTask?: boolean;
+  ignoreExpiry?: boolean;
+  namespace?: string;
+}
+
+export interface Retried {
+  taskId: string;
+  /** Null if the task has no active key. */
+  holdsKey: boolean | null;
+  /** The newer task that holds the key. Both will run. */
+  keyHolderId: string | null;
+  /** How many tasks wait for this one again. */
+  waitingTasks: number;
+}
+
+/**
+ * Makes a FAILED, LOST or DISCARDED task READY in db's transaction.
+ * Throws UnknownTaskError, or InvalidStateError if it cannot be retried. The role needs grant_admin.
+ */
+export function retry(db: Queryable, taskId: string, options?: RetryOptions): Promise<Retried>;
 
 /** The arguments of the SQL function pgqueue.declare_task. */
 export interface TaskSettings extends Pick<TaskOptions, 'queue' | 'priority' | 'maxAttempts' | 'backoff' | 'maxBackoff' | 'timeout' | 'lease'

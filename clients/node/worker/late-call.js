@@ -24,14 +24,19 @@ export function ignoreErrorEvents(submittable) {
   if (submittable instanceof EventEmitter) submittable.on('error', () => {});
 }
 
-/**
- * Delivers the error in the way that pg would for these arguments of query: to a submittable, to a callback, or in a promise.
- * @param {any[]} args @param {(error: Error) => void} [report]
- */
+/** @param {any[]} args @param {(error: Error) => void} [report] */
 export function rejectLateCall(args, report) {
   const error = new InvalidStateError("this client's transaction has ended: await every query inside the transaction, and do not keep its client");
-  lateErrors.add(error);
   report?.(error);
+  return rejectCall(args, error);
+}
+
+/**
+ * Delivers the error in the way that pg would for these arguments of query: to a submittable, to a callback, or in a promise.
+ * @param {any[]} args @param {Error} error
+ */
+export function rejectCall(args, error) {
+  lateErrors.add(error);
   process.off('unhandledRejection', onUnhandledRejection).on('unhandledRejection', onUnhandledRejection);
   const [query] = args;
   const callback = [...args, query?.callback].find((arg) => typeof arg === 'function');

@@ -1,8 +1,9 @@
 // What a handler gets in place of a transaction's client. It stops working with the transaction, because another task gets the connection.
 import { once } from 'node:events';
 import pg from 'pg';
-import { ignoreErrorEvents, rejectLateCall } from './late-call.js';
+import { ignoreErrorEvents, rejectCall, rejectLateCall } from './late-call.js';
 import { now, within } from './time.js';
+import { TransactionControl } from './transaction-control.js';
 
 // The reset after a commit keeps prepared statements, because pg remembers its own.
 const CHANGES_PREPARED = /(?:^|;)\s*(?:prepare|deallocate)\s/i;
@@ -42,8 +43,7 @@ export class Loan {
   /** @type {any} a client without a connection, which takes the place of the lent one after the end */
   #standIn;
   #wake = () => {};
-  /** The number of the handler's queries that may have been a ROLLBACK. */
-  rollbacks = 0;
+  control = new TransactionControl();
 
   /** @param {pg.Client} client @param {(error: Error) => void} report is told about the first query after the end */
   constructor(client, report) {
@@ -118,7 +118,16 @@ export class Loan {
       this.#tainted ||= Boolean(args[0]);
       return undefined;
     }
-    if (method === 'query') this.#noteQuery(args[0]);
+    if (method === 'query') {
+      try {
+        const text = this.control.translate(args[0]);
+        // A replacement can have two statements, so it must not be prepared.
+        if (text) args[0] = typeof args[0] === 'string' ? text : { text, callback: args[0].callback };
+      } catch (refusal) {
+        return rejectCall(args, /** @type {Error} */ (refusal));
+      }
+      this.#noteQuery(args[0]);
+    }
     if (method === 'setTypeParser') this.#tainted = true;
     const target = this.#target();
     const result = target[method](...args);
@@ -130,6 +139,5 @@ export class Loan {
     if (typeof query?.submit === 'function') this.#submittables.push(query);
     const text = typeof query === 'string' ? query : query?.text;
     this.#tainted ||= CHANGES_PREPARED.test(text);
-    if (/rollback/i.test(text)) this.rollbacks++;
   }
 }

@@ -2,8 +2,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { randomUUID } from 'node:crypto';
 import { asJson } from './arguments.js';
+import { checkTransaction } from './completion.js';
 import { InvalidArgumentError } from './errors.js';
 import { parseJson } from './json.js';
+import { rejectCall } from './late-call.js';
+import { TransactionControl } from './transaction-control.js';
 
 /** @import { Status } from './api.js' */
 /** @typedef {{id: string, taskName: string, payload: any, status: Status, json?: string, error?: string, order: number}} Child */
@@ -23,6 +26,22 @@ export const decode = (json = 'null') => parseJson(json);
 
 /** @type {AsyncLocalStorage<{store?: MemoryStore}>} */
 const enclosing = new AsyncLocalStorage();
+
+/**
+ * Refuses the statements that a worker would. It passes the others on unchanged, because the client may be outside a transaction.
+ * @param {any} client @param {TransactionControl} control
+ */
+function watched(client, control) {
+  const query = (/** @type {any[]} */ ...args) => {
+    try {
+      control.translate(args[0]);
+    } catch (refusal) {
+      return rejectCall(args, /** @type {Error} */ (refusal));
+    }
+    return client.query(...args);
+  };
+  return typeof client.query === 'function' ? new Proxy(client, { get: (_, key) => (key === 'query' ? query : client[key]) }) : client;
+}
 
 export class MemoryStore {
   #generation = randomUUID();
@@ -51,7 +70,6 @@ export class MemoryStore {
   /** @type {Record<string, (args: any) => unknown>} the SQL functions */
   #functions = {
     guard: () => ({}),
-    complete: ({ result }) => Object.assign(this.values, { result }),
     set_progress: ({ progress }) => {
       this.values.progress = progress;
       return { r: 'OK' };
@@ -142,9 +160,17 @@ export class MemoryStore {
     return this.#functions[name](args);
   }
 
-  /** @param {unknown} _client @param {string} name @param {object} args */
-  async callOn(_client, name, args) {
-    await this.call(name, args);
+  /** @param {any} db @param {string | undefined} result */
+  async complete(db, result) {
+    const outside = !this.inTransaction();
+    if (outside) checkTransaction(db);
+    this.values.result = result;
+    return outside;
+  }
+
+  /** Nothing was sent, so only an error shows that the application's transaction has rolled back. @param {boolean} failed */
+  async isCompleted(failed) {
+    return !failed;
   }
 
   /** @param {Record<string, number>} usage */
@@ -164,11 +190,14 @@ export class MemoryStore {
     const before = { ...this.values };
     /** @type {{store?: MemoryStore}} */
     const scope = { store: this };
+    const control = new TransactionControl();
     try {
-      return await enclosing.run(scope, work, this.#client);
+      const result = await enclosing.run(scope, work, watched(this.#client, control));
+      control.check();
+      return result;
     } catch (error) {
       this.values = before;
-      throw error;
+      throw control.refusal ?? error;
     } finally {
       delete scope.store;
     }

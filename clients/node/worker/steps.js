@@ -354,6 +354,11 @@ export class Steps {
     } while (this.#running.size);
   }
 
+  /** @param {unknown} error */
+  halt(error) {
+    this.#halt(error);
+  }
+
   checkHalted() {
     if (this.#halted) throw this.#halted.error;
   }

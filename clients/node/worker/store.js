@@ -1,33 +1,45 @@
 // The database calls and transactions of one run of a task. memory.js has the counterpart for tests.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { asJson } from './arguments.js';
-import { isTransient, translate } from './errors.js';
+import { checkTransaction, completeIn, COMPLETION_UNDONE } from './completion.js';
+import { isTransient, LeaseLost, sqlstate, translate } from './errors.js';
 import { Loan } from './loan.js';
 import { about, warnOnce } from './log.js';
+import { transactionStart } from './queryable.js';
 import { literal } from './sql.js';
 import { interval, jitter, now, pause } from './time.js';
+import { TransactionMisuse } from './transaction-control.js';
 
 /** @import pg from 'pg' */
+/** @import { Queryable } from './api.js' */
 /** @import { Args, Database } from './database.js' */
 /** @import { Task } from './task.js' */
-/** @typedef {Pick<DatabaseStore, 'call' | 'callOn' | 'children' | 'reportUsage' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
+/** @typedef {Pick<DatabaseStore, 'call' | 'complete' | 'isCompleted' | 'children' | 'reportUsage' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
 
 // One message, so that a transaction pooler cannot lend the session out in between. DISCARD ALL would also drop prepared statements and plans.
 const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
-/** @type {AsyncLocalStorage<{store: DatabaseStore, client?: pg.Client}>} the transaction that encloses the current code, while it is open */
+/**
+ * @typedef {object} Transaction
+ * @property {DatabaseStore} store
+ * @property {pg.Client} [client] the connection, until the transaction ends
+ * @property {pg.Client} lent what the handler has got in its place
+ * @property {string} started
+ * @property {string} [marker] a cursor that was declared with the completion or the step. A rollback to an earlier savepoint drops both
+ */
+
+/** @type {AsyncLocalStorage<Transaction>} the transaction that encloses the current code */
 const enclosing = new AsyncLocalStorage();
 
-/** @typedef {{loan: Loan, completedAt?: number}} Transaction completedAt is the loan's count of rollbacks when the handler called complete */
-
-/** @type {WeakMap<pg.Client, Transaction>} by the client that the handler has got */
+/** @type {WeakMap<Queryable, Transaction>} by the client that the handler has got */
 const transactions = new WeakMap();
 
 export class DatabaseStore {
   #db;
   #task;
   #key;
+  #markers = 0;
   #calls = 0;
   #callEnded = -Infinity;
 
@@ -44,12 +56,12 @@ export class DatabaseStore {
   }
 
   inTransaction() {
-    return Boolean(this.#client());
+    return Boolean(this.#open());
   }
 
-  #client() {
-    const scope = enclosing.getStore();
-    return scope?.store === this ? scope.client : undefined;
+  #open() {
+    const open = enclosing.getStore();
+    return open?.store === this && open.client ? open : undefined;
   }
 
   /**
@@ -57,23 +69,62 @@ export class DatabaseStore {
    * @param {string} name @param {Args} args @returns {Promise<any>}
    */
   async call(name, args, columns = 'r') {
-    return (await this.#rows(this.#db.statement(name, { ...this.#key, ...args }, columns), this.#client()))[0];
+    const open = this.#open();
+    const sql = this.#db.statement(name, { ...this.#key, ...args }, columns);
+    const send = (/** @type {string} */ text) => this.#rows(text, open?.client);
+    return (await (open && name === 'save_step' ? this.#marked(open, sql, send) : send(sql)))[0];
   }
 
-  /** @param {pg.Client} client @param {string} name @param {Args} args */
-  async callOn(client, name, args) {
-    if ('totalCount' in client) {
-      warnOnce(this.#db.log, `${this.#task.name} pool`, `task ${this.#task.id} (${this.#task.name}): ${name} got a pool in place of a `
-        + "transaction's client, so it commits by itself and no rollback undoes it", about(this.#task));
+  /** @template T @param {Transaction} open @param {string} sql @param {(sql: string) => Promise<T>} send */
+  async #marked(open, sql, send) {
+    const marker = `pgqueue_marker_${++this.#markers}`;
+    const result = await send(`declare ${marker} cursor for select; ${sql}`);
+    open.marker = marker;
+    return result;
+  }
+
+  /**
+   * Completes the task in db's transaction, and returns whether that is the application's own, whose end the worker cannot see.
+   * @param {Queryable} db @param {string | undefined} result
+   */
+  async complete(db, result) {
+    let open = transactions.get(db);
+    if (!open) {
+      checkTransaction(db);
+      open = this.#open();
+      if (!open) {
+        await completeIn(db, this.#task, result, this.#db.config.lease);
+        return true;
+      }
+      // A library may run on the lent client. Any other transaction would wait for this one's lock.
+      if (await transactionStart(db) !== open.started) throw new TypeError('inside a transaction of the task, complete needs that one');
     }
-    const open = transactions.get(client);
-    if (open && name === 'complete') open.completedAt = open.loan.rollbacks;
-    await client.query(this.#db.statement(name, { ...this.#key, ...args }));
+    const { lent } = open;
+    await this.#marked(open, this.#db.statement('complete', { ...this.#key, result }), (sql) => lent.query(sql));
+    return false;
+  }
+
+  /**
+   * Waits for the end of the application's transaction. If the answer is unknown it returns false, because the database ignores the failure
+   * of a completed task.
+   * @type {(handlerHasThrown: boolean) => Promise<boolean>}
+   */
+  async isCompleted() {
+    const ask = (/** @type {string} */ name, /** @type {Args} */ args, /** @type {string} */ columns) => (
+      this.#rows(this.#db.statement(name, args, columns)));
+    try {
+      await ask('guard', this.#key, 'r').catch((error) => error instanceof LeaseLost || Promise.reject(error));
+      const [task] = await ask('get_result', { task_id: this.#task.id }, 'status');
+      return !task || task.status === 'SUCCESSFUL'; // without a retention, it is deleted at once
+    } catch (error) {
+      this.#warn('check the completion', error);
+      return false;
+    }
   }
 
   /** @param {string} wait @returns {Promise<import('./children.js').Row[]>} */
   children(wait) {
-    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#client());
+    return this.#rows(this.#db.statement('list_children', { task_id: this.#task.id, as_of: wait }), this.#open()?.client);
   }
 
   /**
@@ -138,38 +189,28 @@ export class DatabaseStore {
     signal.addEventListener('abort', abort);
     const loan = new Loan(client, (error) => this.#warn('a query was not run', error));
     /** @type {Transaction} */
-    const open = { loan };
+    const open = { store: this, client, lent: loan.client, started: backend.started };
     transactions.set(loan.client, open);
-    /** @type {{store: DatabaseStore, client?: pg.Client}} */
-    const scope = { store: this, client };
     const revoke = () => {
-      delete scope.client;
+      delete open.client;
       return loan.end();
     };
     let reusable = false;
-    let result;
     try {
       signal.throwIfAborted();
-      result = await enclosing.run(scope, work, loan.client);
+      const result = await enclosing.run(open, work, loan.client).catch((error) => Promise.reject(loan.control.refusal ?? error));
       await loan.settle(this.#db.config.lease);
+      loan.control.check();
       const clean = revoke();
-      const [{ command }] = [await client.query(COMMIT_AND_RESET)].flat();
-      if (command !== 'COMMIT') throw new Error('the transaction was rolled back after an earlier error');
+      await commit(client, open.marker);
       reusable = clean && !backend.customized;
+      return result;
     } finally {
       revoke();
       signal.removeEventListener('abort', abort);
       if (reusable) pool.release(client);
       else void pool.discard(client); // rolls back, unless it has committed
     }
-    if (loan.rollbacks > (open.completedAt ?? Infinity)) await this.#checkCompleted();
-    return result;
-  }
-
-  /** The handler may have rolled back to a savepoint before complete, or the whole transaction. */
-  async #checkCompleted() {
-    const [task] = await this.#rows(this.#db.statement('get_result', { task_id: this.#task.id }, 'status'));
-    if (task?.status === 'RUNNING') throw new Error('the handler has rolled back the completion of its task');
   }
 
   async #begin() {
@@ -188,5 +229,16 @@ export class DatabaseStore {
   /** @param {string} what @param {unknown} error */
   #warn(what, error) {
     this.#db.log.warn(`task ${this.#task.id}: ${what}: ${error}`, about(this.#task, error));
+  }
+}
+
+/** @param {pg.Client} client @param {string} [marker] */
+async function commit(client, marker) {
+  try {
+    // In a failed transaction, COMMIT alone would roll back without an error. The first statement fails, and skips it.
+    await client.query(`${marker ? `close ${marker}` : 'select'}; ${COMMIT_AND_RESET}`);
+  } catch (cause) {
+    if (sqlstate(cause) === '25P02') throw new Error('the transaction was rolled back after an earlier error', { cause });
+    throw sqlstate(cause) === '34000' ? new TransactionMisuse(`${COMPLETION_UNDONE} or step`, { cause }) : cause;
   }
 }

@@ -1,5 +1,6 @@
 // One run of a task: the handler's API, and deciding the outcome.
 import { asResult, asValue } from './arguments.js';
+import { COMPLETION_UNDONE } from './completion.js';
 import { runAsHandler } from './context.js';
 import { leaveIfEncrypted } from './envelope.js';
 import { InvalidArgumentError, isBadValue, LeaseLost, Shutdown, Snooze } from './errors.js';
@@ -8,9 +9,10 @@ import { about, warnOnce } from './log.js';
 import { describeFailure, failure, unstorable } from './outcomes.js';
 import { Steps } from './steps.js';
 import { fromEpoch, now } from './time.js';
+import { TransactionMisuse } from './transaction-control.js';
 
 /** @import pg from 'pg' */
-/** @import { Middleware } from './api.js' */
+/** @import { Middleware, Queryable } from './api.js' */
 /** @import { Claimed } from './lease.js' */
 /** @import { Outcome } from './outcomes.js' */
 /** @import { Store } from './store.js' */
@@ -21,6 +23,8 @@ export class Task {
   #log;
   #context;
   #completed = false;
+  /** Whether complete has run in a transaction of the application. */
+  #unconfirmed = false;
   #controller = new AbortController();
   /** Aborted when the handler must stop. Pass it to everything that the handler awaits. */
   signal = this.#controller.signal;
@@ -95,7 +99,7 @@ export class Task {
   async transaction(work) {
     await this.steps.check();
     return this.#transaction(async (client) => {
-      await this.#store.callOn(client, 'guard', {});
+      await this.#store.call('guard', {});
       const result = await work(client);
       this.steps.checkHalted();
       return result;
@@ -109,18 +113,19 @@ export class Task {
       return await this.#store.transaction(work);
     } catch (error) {
       this.#completed &&= completed;
+      if (error instanceof TransactionMisuse) this.steps.halt(error);
       throw error;
     }
   }
 
   /**
-   * Completes the task atomically with the other writes of transaction().
-   * @param {pg.Client} client @param {unknown} [result]
+   * Completes the task atomically with the other writes of db, which is the client of transaction() or a transaction of the application.
+   * @param {Queryable} db @param {unknown} [result]
    */
-  async complete(client, result) {
+  async complete(db, result) {
     await this.steps.check();
     try {
-      await this.#store.callOn(client, 'complete', { result: this.#encodeResult(result) });
+      if (await this.#store.complete(db, this.#encodeResult(result))) this.#unconfirmed = true;
     } catch (error) {
       throw isBadValue(error) ? unstorable('the handler', error) : error;
     }
@@ -131,7 +136,7 @@ export class Task {
   async reportUsage(usage) {
     if (typeof usage !== 'object' || !usage || Array.isArray(usage)) throw new InvalidArgumentError('usage must be like { llm: 523 }');
     // The report would wait for the locks of that completion.
-    if (this.#completed && this.#store.inTransaction()) throw new InvalidArgumentError('call reportUsage before complete');
+    if (this.#completed && (this.#unconfirmed || this.#store.inTransaction())) throw new InvalidArgumentError('call reportUsage before complete');
     await this.#store.reportUsage(usage);
   }
 
@@ -166,6 +171,10 @@ export class Task {
       result = await runAsHandler(this.#context, () => next(0));
     } catch (error) {
       ending = { error };
+    }
+    if (this.#unconfirmed) {
+      this.#completed = await this.#store.isCompleted(Boolean(ending));
+      if (!this.#completed) ending ??= { error: new Error(`${COMPLETION_UNDONE}, or has not committed it`) };
     }
     // Inspecting the handler's error can run its getters, which may throw.
     if (!this.#completed) ending = await this.steps.finish(ending).catch((error) => ({ error }));

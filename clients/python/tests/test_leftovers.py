@@ -211,18 +211,6 @@ class Leftovers(Writes):
         self.assertEqual((status, self.rows()), ("FAILED", []))
         self.assertRegex(str(error), "rolled back")
 
-    def test_a_handler_that_ends_the_completing_transaction(self):
-        def end(task):
-            with task.transaction() as cursor:
-                cursor.execute(f"insert into {self.table} values (1)")
-                task.complete(cursor)
-                cursor.execute(task.payload)
-
-        with self.working(end):
-            for statement, status, rows in ("rollback", "FAILED", []), ("commit", "SUCCESSFUL", [1]):
-                task_id = self.enqueue("end", statement, max_attempts=1)
-                self.assertEqual((self.outcome()[0], self.state(task_id), self.rows()), (status, f"{status} 1", rows))
-
 
 @long
 class Psycopg2Leftovers(Leftovers):

@@ -46,20 +46,6 @@ class Drivers(Queue):
                         self.result(self.enqueue("write", payload, max_attempts=1))
         self.assertEqual(self.count("written"), 0)
 
-    def test_completion_outside_a_transaction(self):
-        def careless(task):
-            task.complete(self.db.cursor())
-
-        def careful(task):
-            with task.transaction() as db:
-                task.complete(db)
-
-        with self.assertLogs("pgqueue", "WARNING") as logs, self.working(careless, careful):
-            for name in "careful", "careless":
-                self.enqueue(name)
-                self.assertEqual(self.outcomes.get(timeout=PATIENCE), ("SUCCESSFUL", None))
-        self.assertEqual(["careless" in line for line in logs.output if "outside a transaction" in line], [True])
-
 
 class Around(Queue):
     def test_hooks(self):

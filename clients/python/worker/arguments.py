@@ -122,16 +122,18 @@ ENCODERS: dict[str, Callable[[str, object], object]] = {
 # The SQL types of the arguments that are not text.
 TYPES = {
     **dict.fromkeys(["payload", "metadata", "value", "resource_costs", "items", "after", "task", "schedules"], "jsonb"),
-    **dict.fromkeys(["priority", "max_attempts", "max_payload_bytes"], "integer"),
+    **dict.fromkeys(["priority", "max_attempts", "max_payload_bytes", "lease_number"], "integer"),
     **dict.fromkeys(["run_after", "scheduled_at", "expires_at"], "timestamptz"),
     **dict.fromkeys(["delay", "delay_at_most", "window_length", "expires_after", "every", "catch_up"], "interval"),
     **dict.fromkeys(["backoff", "max_backoff", "timeout", "lease"], "interval"),
     **dict.fromkeys(["wait", "continue_sequence", "window_key_only", "unique", "needs_success"], "boolean"),
     **dict.fromkeys(["active_key_required", "window_key_required"], "boolean"),
     **dict.fromkeys(["continue_on_conflict", "on_failure_discarded"], "boolean"),
+    **dict.fromkeys(["force", "start_over", "ignore_members", "ignore_failure_task", "ignore_expiry"], "boolean"),
     **dict.fromkeys(["group_id", "task_id"], "uuid"),
     **dict.fromkeys(["resource_keys", "known_settings", "names"], "text[]"),
     "release": "bigint",
+    "result": "jsonb",
     "task_ids": "uuid[]",
 }
 

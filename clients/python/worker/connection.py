@@ -52,13 +52,13 @@ class Connection:
         """Whether the error is just a statement or lock timeout, which leaves the session usable."""
         return sqlstate(error) in ("57014", "55P03") and is_idle(self.raw)
 
-    def commit(self) -> None:
+    def commit(self, first: str) -> None:
         """In autocommit mode, it also undoes what was done to the session. Deferred triggers may take any time."""
         driver = self._driver
         then = RESET + driver.session_setup if self.raw.autocommit else driver.after_commit
         try:
-            # In a failed transaction, COMMIT alone would roll back without an error. The SELECT fails, and skips it.
-            self.query("select 1; commit; " + then, [], math.inf)
+            # In a failed transaction, COMMIT alone would roll back without an error. first fails, and skips it.
+            self.query(f"{first}; commit; {then}", [], math.inf)
         except driver.errors as error:
             if sqlstate(error) == "25P02":
                 raise RuntimeError(ROLLED_BACK) from error

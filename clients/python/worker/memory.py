@@ -11,9 +11,12 @@ from uuid import uuid4
 
 from . import branch
 from .child import Status
+from .completion import check_transaction
 from .drivers import Cursor
 from .errors import Discard, InvalidArgumentError, Snooze, Stopped
+from .lent_transaction import LentTransaction
 from .outcome import UnstorableResult
+from .session import Operation
 from .store import Recorded
 from .values import dumps, loads
 
@@ -67,15 +70,21 @@ class MemoryStore:
         with self._lock:
             return getattr(self, "_" + function)(**args)
 
-    def execute(self, cursor: Cursor, function: str, args: dict[str, object]) -> None:
-        self.call(function, args)
+    def complete(self, db: object, result: str | None) -> Operation[bool]:
+        if outside := not self.in_transaction():
+            check_transaction(db)
+        self._complete(result)
+        yield from ()
+        return outside
 
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
         before, recorder, owner = (self.progress, self.result), RecordingCursor(), branch.current()
         self._open.append(owner)
         try:
-            yield recorder if self._cursor is None else self._cursor
+            cursor = recorder if self._cursor is None else self._cursor
+            with LentTransaction().guarding_stand_in(cursor):
+                yield cursor
             self.statements += recorder.statements
         except BaseException:
             self.progress, self.result = before

@@ -11,23 +11,26 @@ from . import branch
 from .backoff import jittered
 from .child import Status
 from .cleanup import uncommitted_writes
+from .completion import complete_in, session_of
 from .connection import RESET, Connection, is_idle
 from .database import Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, is_bad_value, translate
 from .lease import Lease
-from .notices import warn_once
+from .lent_transaction import HOLD, LentTransaction, lent_transaction
 from .outcome import UnstorableResult, outcome
 from .patches.loans import Loan, check_free, has_ended, lend
+from .session import Operation
 from .times import interval
 
 log = logging.getLogger("pgqueue")
 T = TypeVar("T")
 Recorded = tuple[Status, BaseException | None]  # the task's new status, and the error that was stored
 # The timeout releases guard's lock if this host disappears.
-SETUP = """set transaction isolation level read committed; set local idle_in_transaction_session_timeout = %s;
-    select pg_backend_pid() as pid, to_json(now()) #>> '{}' as started"""
-COMPLETION_UNDONE = "the handler has rolled back the completion of its task"
+SETUP = f"""set transaction isolation level read committed; {HOLD};
+    select pg_backend_pid() as pid, to_json(now()) #>> '{{}}' as started,
+        set_config('idle_in_transaction_session_timeout', %s, true)"""
+OTHER_TRANSACTION = "inside a transaction of the task, complete needs that one"  # another would wait for its lock
 
 
 class Store(Protocol):
@@ -36,8 +39,8 @@ class Store(Protocol):
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
         """Makes an idempotent call for the task, in the current branch's transaction if it has one."""
 
-    def execute(self, cursor: Cursor, function: str, args: dict[str, object]) -> None:
-        """Makes a call in the cursor's transaction."""
+    def complete(self, db: object, result: str | None) -> Operation[bool]:
+        """Completes the task in db's transaction, and returns whether that is the application's own."""
 
     def transaction(self) -> AbstractContextManager[Cursor]: ...
 
@@ -57,7 +60,7 @@ class DatabaseStore:
     """Uses the worker's own connections, so no call waits for a pool of the application."""
 
     def __init__(self, db: Database, lease: Lease, row: Any) -> None:
-        self._db, self._lease, self._id, self._name = db, lease, row.id, row.name
+        self._db, self._lease, self._id = db, lease, row.id
         self._key: dict[str, object] = {"task_id": row.id, "lease_number": row.lease_number}
         self._reason: Stopped | None = None
         self._stopped = threading.Event()
@@ -79,17 +82,23 @@ class DatabaseStore:
     @contextmanager
     def transaction(self) -> Iterator[Cursor]:
         connection, loan, backend = self._begin()
-        lent = connection
+        lent, guard = connection, LentTransaction()
         try:
             try:
-                with self._db.pool.borrow(loan.session) as lent, self._interruptible(lent), lent.raw.cursor() as cursor:
+                with (
+                    self._db.pool.borrow(loan.session) as lent,
+                    self._interruptible(lent),
+                    guard.guarding(lent.raw),
+                    lent.raw.cursor() as cursor,
+                ):
                     yield cursor
             except BaseException:
                 has_ended(loan)
                 raise
             ended = loan.end(self._db.timeout)
-            with branch.nested(), self._interruptible(connection):  # a new branch, so that no call joins the commit
-                connection.commit()
+            # A new branch, so that no call joins the commit.
+            with branch.nested(), self._interruptible(connection), guard.closing() as closing:
+                connection.commit(closing)
         except BaseException:
             connection.close()  # rolls back
             if connection.interrupted or lent.interrupted:
@@ -133,15 +142,17 @@ class DatabaseStore:
         connection = self.connection()
         return connection is not None and connection.raw.info.transaction_status != IDLE
 
-    def execute(self, cursor: Cursor, function: str, args: dict[str, object]) -> None:
-        cursor.execute(*self._db.statement(function, self._key | args))
-        if not self.in_transaction():
-            info = getattr(getattr(cursor, "connection", None), "info", None)
-            if getattr(info, "transaction_status", None) == IDLE:
-                warn_once(self._name, f"{function} got a cursor outside a transaction, so no rollback undoes it")
+    def complete(self, db: object, result: str | None) -> Operation[bool]:
+        if lent := lent_transaction(session := session_of(db)):
+            lent.complete(session, *self._db.statement("complete", self._key | {"result": result}))
+            return False
+        if self.connection():
+            raise TypeError(OTHER_TRANSACTION)
+        yield from complete_in(db, self._key | {"namespace": self._db.config.namespace}, result, self._db.config.lease)
+        return True
 
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
-        key = {"task_id": self._id} if function == "list_children" else self._key
+        key = {"task_id": self._id} if function in ("list_children", "get_result") else self._key
         sql, params = self._db.statement(function, {**key, **args}, columns)
         # A transaction would keep the resource keys of a report locked, and its rollback would lose the report.
         connection = None if function == "report_usage" else self.connection()

@@ -37,6 +37,10 @@ class Attempt(Task):
         """A TestTask has no keys, and records the usage of any."""
         return True
 
+    def _is_completed(self, failed: bool) -> bool:
+        """Nothing was sent, so only an error shows that the application's transaction has rolled back."""
+        return not failed
+
 
 class TestTask:
     """A task whose steps are kept in memory between runs. Its clock moves only with advance().
@@ -125,4 +129,4 @@ class TestTask:
         self.status, error = recorded
         if isinstance(error, Snooze):
             return Run(self.status, waiting_for=tuple(n for n, s in store.steps.items() if s["state"] == "WAITING"))
-        return Run(self.status, loads(store.result), error)
+        return Run(self.status, loads(store.result) if self.status == "SUCCESSFUL" else None, error)

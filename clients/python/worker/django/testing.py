@@ -8,13 +8,15 @@ from typing import Any
 from asgiref.sync import async_to_sync
 from django.db import DatabaseError, connections, transaction
 
+from ..completion import NO_TRANSACTION, complete_in, session_of
 from ..errors import QueueError, Stopped, is_bad_value, translate
 from ..lease import COLUMNS
+from ..lent_transaction import HOLD, LentTransaction, lent_transaction
 from ..loop import Loop
 from ..outcome import UnstorableResult, outcome
 from ..patches.django_commit import check_intact, is_broken
-from ..session import fetch
-from ..store import Recorded
+from ..session import Operation, fetch
+from ..store import OTHER_TRANSACTION, Recorded
 from ..task import Task
 from .backend import PgqueueBackend, get_backend
 from .compat import TaskResult
@@ -108,18 +110,18 @@ class Calls:
     def call(self, function: str, args: dict[str, object], columns: str = "r") -> Any:
         try:
             with self._atomic() as cursor:
-                self.execute(cursor, function, args, columns)
+                cursor.execute(self._db.ops.compose_sql(*self._statement(function, args, columns)))
                 names = [column.name for column in cursor.description]
                 return SimpleNamespace(**dict(zip(names, cursor.fetchone(), strict=True)))
         except DatabaseError as error:
             raise translate(error)  # noqa: B904 (translate sets the cause)
 
-    def execute(self, cursor: Any, function: str, args: dict[str, object], columns: str = "r") -> None:
+    def _statement(self, function: str, args: dict[str, object], columns: str = "r") -> tuple[str, list[object]]:
         args = self._key | args
-        if function == "list_children":
+        if function in ("list_children", "get_result"):
             del args["lease_number"]
         sql = f"select {columns} from pgqueue.{function}({', '.join(f'{name} => %s' for name in args)}) r"
-        cursor.execute(self._db.ops.compose_sql(sql, list(args.values())))
+        return sql, list(args.values())
 
     @contextmanager
     def _atomic(self) -> Iterator[Any]:
@@ -140,16 +142,31 @@ class InlineStore(Calls):
     @contextmanager
     def transaction(self) -> Iterator[Any]:
         check_outermost(self._db)
-        start = len(self._db.run_on_commit)
+        start, lent = len(self._db.run_on_commit), LentTransaction()
         self._depth += 1
         try:
-            with self._atomic() as cursor:
-                yield cursor.cursor
+            with self._atomic() as own:
+                own.execute(HOLD)
+                with lent.guarding(self._db.connection), self._db.cursor() as cursor:
+                    yield cursor.cursor
                 check_intact(self._db)
+                with lent.closing() as closing:
+                    own.execute(closing)
                 callbacks = take_callbacks(self._db, start)
         finally:
             self._depth -= 1
         run_callbacks(callbacks, robust=True)
+
+    def complete(self, db: object, result: str | None) -> Operation[bool]:
+        if lent := lent_transaction(session := session_of(db)):
+            lent.complete(session, *self._statement("complete", {"result": result}))
+            return False
+        if self.in_transaction():
+            raise TypeError(OTHER_TRANSACTION)
+        if session is session_of(self._db) and self._db.atomic_blocks and self._db.atomic_blocks[-1]._from_testcase:
+            raise TypeError(NO_TRANSACTION)  # a worker would be in autocommit mode
+        yield from complete_in(db, self._key, result, 0)
+        return True
 
     def in_transaction(self) -> bool:
         return self._depth > 0
