@@ -83,7 +83,7 @@ var functionRules = map[string]string{
 		select format('%s: %s', signature, a) from function, unnest(parameters) a where not public and a !~ '^p_[a-z_]*[a-z]$'`,
 	"a public function takes an optional namespace": FunctionsSQL + `
 		select signature from function
-		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute', 'set_audit_context')
+		where public and pronargs > 0 and name not in ('fingerprint', 'next_tick', 'cron_warning', 'distribute', 'require_match', 'set_audit_context')
 			and coalesce(array_position(parameters, 'namespace'), 0) <= pronargs - pronargdefaults`,
 	"enqueue functions require only their first argument": FunctionsSQL + `
 		select signature from function where name ~ '^(try_)?enqueue' and pronargdefaults <> pronargs - 1`,

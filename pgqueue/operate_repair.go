@@ -113,7 +113,8 @@ type PayloadEdit struct {
 	Payload json.RawMessage
 	// Patch is a JSON object whose top-level fields replace those of the payload, with all that they contain.
 	Patch json.RawMessage
-	// MergePatch is a JSON Merge Patch (RFC 7396): objects are merged, null removes a member, and any other value replaces the old one.
+	// MergePatch is a JSON Merge Patch (RFC 7396), which must be an object. Nested objects are merged, null removes a member, and any other
+	// value replaces the old one.
 	MergePatch json.RawMessage
 	// OldPayloadHash, if set, is a hash from [Client.Payloads]. The call returns [ErrInvalidState] if the payload has changed since.
 	OldPayloadHash []byte

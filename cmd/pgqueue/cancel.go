@@ -18,10 +18,10 @@ For a stuck handler, --force discards a RUNNING task immediately too. Its active
 key and resource keys are released although the handler may still be running.
 Use pgqueue retry to run the task again.
 
-With --workflow, failure tasks and their children are left alone, unless --name
-selects them.`,
+A filter leaves failure tasks and their children alone, unless --name selects
+them.`,
 		operation{
-			name: "cancel", done: "DISCARDED", warn: a.warnOfFailureTasks,
+			name: "cancel", done: "DISCARDED",
 			action: func(*cobra.Command, string) (bulk.Action, error) { return bulk.Cancel(force), nil },
 			effect: func() string {
 				if force {

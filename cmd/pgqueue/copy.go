@@ -18,7 +18,8 @@ func newCopyCommand(a *app) *cobra.Command {
 		addEditFlags(flags)
 		flags.String("set-options", "", "a `JSON` object with other fields of the copy, as in an item of pgqueue.enqueue_many")
 		flags.BoolVar(&keep, "keep-original", false, "do not discard the original")
-		flags.BoolVar(&options.JoinGroups, "join-groups", false, "put the copy in the original's place in its groups")
+		flags.Bool("join-groups", false, "has no effect")
+		flags.Lookup("join-groups").Hidden = true
 	}
 	cmd := a.operation("Replace tasks with copies that have an edited payload",
 		`Enqueues a copy of each task and discards the original in the same transaction.
@@ -30,17 +31,14 @@ like any new task, but needs no window key. Of the LATEST payloads of a key, the
 newest wins. pgqueue task links the two. If no key has to change, prefer
 pgqueue edit.
 
-The copy takes the original's place in its sequence, and as a child or failure
-task. Other groups see a discarded member, unless you pass --join-groups. If the
-original has a failure task, the copy waits for it, unless it is a dead letter:
-not started, in another queue that is paused or has no worker for it.`,
+The copy takes the original's place in its sequence and its groups, and as a
+child or failure task. If the original has a failure task, the copy waits for
+it, unless it is a dead letter: not started, in another queue that is paused or
+has no worker for it.`,
 		operation{
 			name: "copy", done: "COPIED", flags: define,
 			effect: func() string { return describeCopy(options) },
 			action: func(cmd *cobra.Command, _ string) (none bulk.Action, err error) {
-				if keep && options.JoinGroups {
-					return none, usagef("--keep-original and --join-groups are mutually exclusive")
-				}
 				if edit, err = a.payloadEdit(cmd); err != nil {
 					return none, err
 				}

@@ -24,10 +24,10 @@ Do not use it if you reuse a key for different work, such as tenant:7 for each
 day's report.
 
 A sequence continues without a discarded task. To continue one that a DISCARDED
-task halts, pass that task's ID. With --workflow, failure tasks and their
-children are left alone, unless --name selects them.`,
+task halts, pass that task's ID. A filter leaves failure tasks and their
+children alone, unless --name selects them.`,
 		operation{
-			name: "discard", done: "DISCARDED", warn: a.warnOfFailureTasks, duplicates: &duplicates,
+			name: "discard", done: "DISCARDED", duplicates: &duplicates,
 			action: func(*cobra.Command, string) (bulk.Action, error) {
 				if duplicates {
 					return bulk.DiscardDuplicates(), nil

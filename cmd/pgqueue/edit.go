@@ -20,9 +20,8 @@ its sequence and links to other tasks. The old payload is not kept. Without
 --status, a filter selects FAILED, LOST and RETRYING tasks.
 
 --merge changes the members that it names, at any depth, and null removes one.
-Arrays are replaced whole, and a patch that is not an object replaces the whole
-payload. The preview shows one payload before and after, and names the members
-that any task would lose.
+Arrays are replaced whole. The preview shows one payload before and after, and
+names the members that any task would lose.
 
 An edit is refused if it would change a key that the database took from the
 payload. Keys that the producer computed stay as they are. To change a key, use
@@ -54,7 +53,7 @@ pgqueue copy.`,
 }
 
 func addEditFlags(flags *pflag.FlagSet) {
-	flags.String("merge", "", "a `JSON` Merge Patch (RFC 7396): the members to change, at any depth")
+	flags.String("merge", "", "a `JSON` Merge Patch (RFC 7396): an object with the members to change, at any depth")
 	flags.String("set-payload", "", "the new payload as `JSON`, or - to read it from stdin")
 	flags.String("patch", "", "a `JSON` object whose fields replace those at the top level of the payload, with all that they contain")
 }
@@ -65,7 +64,7 @@ func (a *app) payloadEdit(cmd *cobra.Command) (edit pgqueue.PayloadEdit, err err
 	case cmd.Flags().Changed("merge") && (cmd.Flags().Changed("set-payload") || cmd.Flags().Changed("patch")):
 		err = usagef("--merge cannot be combined with --set-payload or --patch")
 	case cmd.Flags().Changed("merge"):
-		edit.MergePatch, err = a.jsonArgument("--merge", cmd.Flag("merge").Value.String())
+		edit.MergePatch, err = a.objectFlag(cmd, "merge")
 	case !cmd.Flags().Changed("set-payload"):
 		edit.Patch, err = a.objectFlag(cmd, "patch")
 	case cmd.Flags().Changed("patch"):
@@ -92,8 +91,6 @@ func describeEdit(edit pgqueue.PayloadEdit) string {
 	switch {
 	case edit.Payload != nil:
 		return "the payload " + excerpt(edit.Payload)
-	case jsonedit.Replaces(edit.MergePatch):
-		return "the payload " + excerpt(edit.MergePatch)
 	case edit.MergePatch != nil:
 		return "its payload merged with " + excerpt(edit.MergePatch)
 	case edit.Patch != nil:

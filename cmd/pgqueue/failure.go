@@ -41,15 +41,6 @@ func (a *app) warnOfOutdated(tasks int) {
 	}
 }
 
-// warnOfFailureTasks prints a warning if the tasks to cancel or discard include failure tasks. A failure task is enqueued when another task
-// fails permanently, for example to issue a refund (see docs/guide/failures.md).
-func (a *app) warnOfFailureTasks(w bulk.Warnings, _ int) {
-	if w.FailureTasks > 0 {
-		a.note(fmt.Sprintf("warning: the selection includes %s, whose work, such as a refund, would remain undone. Use --name to select one type",
-			plural(int64(w.FailureTasks), "failure task")))
-	}
-}
-
 // printFailureLinks prints the ID and status of t's failure task, which is the task that was enqueued to handle t's permanent failure (see
 // docs/guide/failures.md). If t is itself a failure task, it prints the ID of the task that failed.
 func (a *app) printFailureLinks(t taskOut) {

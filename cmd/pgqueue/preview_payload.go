@@ -27,29 +27,20 @@ func (a *app) printPayloadChange(change *bulk.PayloadChange) {
 	if change.Encoded > 0 {
 		a.printf("\nNot shown: %s.\n", plural(int64(change.Encoded), "encoded payload"))
 	}
-	for _, loss := range describeLosses(change) {
-		a.printf("\n%s\n", indent(a.fold(a.wrapAt(loss, 2), 2), 2))
+	if change.Losing > 0 {
+		a.printf("\n%s\n", indent(a.fold(a.wrapAt(describeLoss(change), 2), 2), 2))
 	}
 }
 
 // warnOfLoss stands in for printPayloadChange where there is no preview.
 func (a *app) warnOfLoss(change *bulk.PayloadChange) {
-	if change == nil {
-		return
-	}
-	for _, loss := range describeLosses(change) {
-		a.note("warning: " + loss)
+	if change != nil && change.Losing > 0 {
+		a.note("warning: " + describeLoss(change))
 	}
 }
 
-func describeLosses(change *bulk.PayloadChange) (losses []string) {
-	if change.Replaces {
-		losses = append(losses, "--merge is not a JSON object, so it replaces the whole payload")
-	}
-	if change.Losing > 0 {
-		losses = append(losses, plural(int64(change.Losing), "payload")+" will lose members: "+change.Lost())
-	}
-	return losses
+func describeLoss(change *bulk.PayloadChange) string {
+	return plural(int64(change.Losing), "payload") + " will lose members: " + change.Lost()
 }
 
 func (a *app) printExample(label string, payload json.RawMessage) {

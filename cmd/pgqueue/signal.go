@@ -71,7 +71,9 @@ task given by --id, or by --name and --active-key, it also replaces a timeout.`,
 			if oneTask && !s.dryRun && options == (bulk.SignalOptions{}) {
 				return a.withClient(cmd.Context(), func(c *pgqueue.Client) error { return a.sendSignal(cmd.Context(), c, ids, signal) })
 			}
-			s.filter.name, s.filter.activeKey = nonEmptyFlag(signal.TaskName), nonEmptyFlag(signal.ActiveKey)
+			if s.filter.activeKey = nonEmptyFlag(signal.ActiveKey); signal.TaskName != "" {
+				s.filter.names = typeNames{signal.TaskName}
+			}
 			if oneTask && byKey && !options.Replace {
 				// A filter without statuses selects only the tasks that are waiting for the signal. Set the statuses, so that the active
 				// key's holder is selected even if it is not waiting yet.

@@ -3,4 +3,4 @@ select id from pgqueue.task_view where name = 'ship' \gset
 -- example
 -- If next_id is not null, the workflow has more tasks than max_tasks.
 select (select count(*) from pgqueue.discard_many(f.task_ids)) as discarded, f.next_id
-from pgqueue.find_tasks(workflow => :'id', max_tasks => 250000) f;
+from pgqueue.find_tasks(workflow => :'id', failure_tasks => false, max_tasks => 250000) f;

@@ -6,6 +6,9 @@ language plpgsql
 volatile
 as $$
 begin
+	if p_by_operator then
+		perform pgqueue._check_match(p_namespace, array[p_task_id]);
+	end if;
 	return pgqueue._withdraw_failure_task(p_namespace, p_task_id, p_by_operator, p_ignore_failure_task);
 end
 $$;

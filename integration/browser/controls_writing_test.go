@@ -33,7 +33,7 @@ var taskChanges = []struct {
 		"(t.queue, t.priority, t.max_attempts) = ('mail', 7, 3) and t.run_after > now() + interval '1 hour'"}},
 	{"edit", change{"retrying", map[string]string{"new_payload": `{"order": 7}`, "resume": "true"}, "edit_task",
 		`t.payload = '{"order": 7}' and t.run_after <= now()`}},
-	{"copy", change{"retrying", map[string]string{"new_payload": `{"order": 7}`, "discard_original": "true", "join_groups": "true"}, "copy_task",
+	{"copy", change{"retrying", map[string]string{"new_payload": `{"order": 7}`, "discard_original": "true"}, "copy_task",
 		`t.status = 'DISCARDED' and exists (select from pgqueue.task c where c.name = t.name and c.status = 'READY' and c.payload = '{"order": 7}')`}},
 	{"discard", change{"ready", nil, "discard", "t.status = 'DISCARDED'"}},
 	{"discard-duplicates", change{"duplicate", nil, "discard", "t.status = 'DISCARDED'"}},
@@ -58,7 +58,7 @@ var multiTaskChanges = map[string]change{
 			from pgqueue.task c where c.name = t.name)`},
 	"edit": {"retrying", map[string]string{"merge": `{"n": 1}`, "top_level": "false", "resume": "false"}, "edit_task",
 		`t.payload = '{"order": "7", "n": 1}'`},
-	"copy": {"retrying", map[string]string{"merge": `{"n": 1}`, "top_level": "true", "discard_original": "false", "join_groups": "false"},
+	"copy": {"retrying", map[string]string{"merge": `{"n": 1}`, "top_level": "true", "discard_original": "false"},
 		"copy_task",
 		`t.status = 'READY' and (select count(*) from pgqueue.task c where c.name = t.name and c.payload = '{"order": "7", "n": 1}') = 2`},
 }

@@ -99,8 +99,8 @@ func TestBrowser_RetrySkipsDuplicates(t *testing.T) {
 	s.checkConsoleEmpty()
 }
 
-// Q56: an outage that is handled with the buttons of its finding runs each order once, and leaves no duplicate FAILED. Discarding takes only
-// the duplicates, also after some of the retried tasks have failed again.
+// Q56: an outage that is handled with the buttons of its finding runs each order once, also after some of the retried tasks have
+// failed again.
 func TestBrowser_ButtonsOfAnOutage(t *testing.T) {
 	const (
 		send = "select pgqueue.enqueue('mail', active_key => n::text, max_attempts => 1) from generate_series(1, %d) n;"
@@ -122,11 +122,10 @@ func TestBrowser_ButtonsOfAnOutage(t *testing.T) {
 	s.exec(fmt.Sprintf(send+fail+send, 40, 40, 5))
 	press("retry", "Retry", 35)
 	s.exec(fmt.Sprintf(fail, 20))
-	press("discard-duplicates", "Discard", 5)
 	press("retry", "Retry", 20)
 	s.exec(run)
 	s.wantTrue("each order ran once", "select (count(*), count(distinct active_key)) = (40, 40) from pgqueue.task where status = 'SUCCESSFUL'")
-	s.wantTrue("no task is left", "select count(*) = 0 from pgqueue.task where status not in ('SUCCESSFUL', 'DISCARDED')")
+	s.wantTrue("only the duplicates are left", "select count(*) = 5 from pgqueue.task where status <> 'SUCCESSFUL'")
 	s.checkConsoleEmpty()
 }
 

@@ -26,9 +26,9 @@ var (
 
 // allowedJoins has the start of a call that a file may join.
 var allowedJoins = map[string]string{
-	"docs/clients/plain-sql.md":                       "pgqueue.enqueue(…)",              // the warning itself
-	"clients/python/worker/django/actions.py":         "pgqueue.run_now(g.ids",           // one row, and no filter
-	"functions/operate/diagnose/_diagnose_queues.sql": "pgqueue.change_tasks(f.task_ids", // likewise, and the CLI matches the text
+	"docs/clients/plain-sql.md":                   "pgqueue.enqueue(…)",              // the warning itself
+	"clients/python/worker/django/actions.py":     "pgqueue.run_now(g.ids",           // one row, and no filter
+	"functions/base/common/_search_statement.sql": "pgqueue.change_tasks(f.task_ids", // likewise
 }
 
 // TestNoWriterIsJoined: in pages, examples, comments, remedies and clients, a public function that writes is never one of several items

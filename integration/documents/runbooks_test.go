@@ -175,10 +175,10 @@ func TestQ56_BadPayloadOfAChild(t *testing.T) {
 func TestQ56_Remedies(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	// Each prints the commands that retry and discard, and runs them.
+	// Each prints the command that retries, and runs it.
 	for language, follow := range map[string]string{
-		"sql": "select m[1] from pgqueue.diagnose(namespace => 'shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_(retryable|duplicates)' \\gexec\n",
-		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`pgqueue [^`]*-duplicates' | sed 's/`//; s/$/ --yes/' | bash -e\n",
+		"sql": "select m[1] from pgqueue.diagnose(namespace => 'shop'), regexp_matches(remedy, '`([^`]+)`', 'g') m where m[1] ~ 'list_retryable' \\gexec\n",
+		"sh":  "{ pgqueue --namespace shop doctor || true; } | grep -o '`pgqueue [^`]* retry [^`]*' | sed 's/`//; s/$/ --yes/' | bash -e\n",
 	} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
@@ -196,31 +196,10 @@ func TestQ56_Remedies(t *testing.T) {
 				execute(t, conn, "select pgqueue.complete(id, lease_number, namespace => 'shop')"+due)
 				execute(t, conn, "select pgqueue.prune(retention => '0', namespace => 'shop')")
 			}
-			if discarded := value[int](t, conn, countTasks+" where status = 'DISCARDED'"); discarded != 20 {
-				t.Errorf("%d of 20 duplicates were discarded", discarded)
+			if kept := value[int](t, conn, countTasks+" where status = 'FAILED'"); kept != 20 {
+				t.Errorf("%d of 20 duplicates were kept", kept)
 			}
 		})
-	}
-}
-
-// The remedy's second step can be taken alone.
-func TestQ56_DiscardRemedyRetriesNothing(t *testing.T) {
-	slow.Long(t)
-	t.Parallel()
-	r := reader{page: "docs/operate/runbook.md", db: pgtest.New(t), toldToSetURL: true}
-	defer r.closeTerminals()
-	conn := r.db.Conn(t)
-	const mail = "'send_mail', active_key => n::text"
-	execute(t, conn, enqueueKeys(mail, "10")+failAll("down")+enqueueKeys(mail, "4"))
-	const warns = "select bool_and(remedy like '%If you reuse a key for different work%') from pgqueue.diagnose() where remedy ~ 'list_retryable'"
-	if !value[bool](t, conn, warns) {
-		t.Error("the remedy does not say when it would lose work")
-	}
-	r.do(t, block{line: 1, language: "sh", text: "{ pgqueue doctor || true; } | grep -o 'pgqueue discard [^`]*--duplicates' | sed 's/$/ --yes/' | bash -e\n"})
-	for status, want := range map[string]int{"READY": 4, "DISCARDED": 4, "FAILED": 6} {
-		if got := value[int](t, conn, countTasks+" where status = '"+status+"'"); got != want {
-			t.Errorf("%d tasks are %s, want %d", got, status, want)
-		}
 	}
 }
 

@@ -71,7 +71,7 @@ func TestSearchesReachEveryMatch(t *testing.T) {
 		{example("change_tasks"), "queue = 'mail'"},
 		{example("time_out_signals"), "name = 'orders' and run_after < now() + '1 hour'"},
 		{example("discard_many"), "status = 'DISCARDED'"},
-		{remedy("of type failed failed", 1), retried},
+		{remedy("of type failed failed", 0), retried},
 		{remedy("queue mails", 0), "status = 'DISCARDED'"},
 		{remedy("queue mails", 1), "queue = 'RIGHT_QUEUE'"},
 	} {
@@ -79,7 +79,7 @@ func TestSearchesReachEveryMatch(t *testing.T) {
 			t.Errorf("%d of 600 tasks were changed by: %s", got, c.statement)
 		}
 	}
-	for _, about := range []string{"of type failed failed", "of type retrying failed", "halted in all"} {
+	for _, about := range []string{"of type retrying failed", "halted in all"} {
 		list := remedy(about, 0)
 		if got := value[int](t, conn, fmt.Sprintf("select count(*) from (%s) listed", list)); got != 600 {
 			t.Errorf("%d rows instead of 600: %s", got, list)

@@ -17,6 +17,7 @@ func TestP8_Merge(t *testing.T) {
 	keyed := withCodecKeys(t, plain, 1)
 	ids, edit := []pgqueue.TaskID{enqueueCharge(t, keyed, 1)}, pgqueue.PayloadEdit{MergePatch: []byte(`{"Amount": null}`)}
 	wantErrorText(t, ErrorOf(plain.EditTask(ctx, ids[0], edit)), "only a client with a codec")
+	wantErrorText(t, ErrorOf(keyed.EditTask(ctx, ids[0], pgqueue.PayloadEdit{MergePatch: []byte("[]")})), "must be a JSON object")
 	for want, c := range map[string]*ClientEnv{`"Before":null`: plain, `"Losing":1`: keyed} {
 		change, err := bulk.Edit(edit, false).PayloadChange(ctx, c.Client, ids)
 		NoError(t, err)

@@ -3,6 +3,21 @@ package mutation
 // repairs lists mutations of the functions with which an operator changes, copies or pauses tasks, or deletes signals.
 var repairs = []Mutation{
 	{
+		Name:  "repair that ignores the searched state",
+		Edits: []Edit{{"_check_match", "cardinality(v_unmatched) > 0", "false"}},
+		Tests: "TestQ38_",
+	},
+	{
+		Name:  "remedy that leaves its queue",
+		Edits: []Edit{{"_diagnose_queues", "'queue', s.queue, 'task_names'", "'task_names'"}},
+		Tests: "TestQ39_",
+	},
+	{
+		Name:  "cancellation that takes the children of failure tasks",
+		Edits: []Edit{{"_without_failure_tasks", "e.kind = 'child'", "false"}},
+		Tests: "TestQ35_",
+	},
+	{
 		Name:  "replaced task compensated although it never started",
 		Edits: []Edit{{"_enqueue_failure_tasks", "t.replaced_by is null", "true"}},
 		Tests: "TestQ41_",

@@ -1,7 +1,6 @@
 package operate_test
 
 import (
-	"fmt"
 	"html"
 	"net/http"
 	"net/url"
@@ -75,8 +74,7 @@ func TestQ32_FailureTaskOfStartedTask(t *testing.T) {
 	}
 }
 
-// Q32: replacing a member discards its group, which passes its turn to a selected task. That is not another task which starts.
-// A selected task whose copy is refused is one.
+// Q32: replacing a pending member neither releases nor discards the tasks that wait for it.
 func TestQ32_ReplacedTaskIsNoConsequence(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -88,7 +86,9 @@ func TestQ32_ReplacedTaskIsNoConsequence(t *testing.T) {
 	NoError(t, err)
 	got, err := plan.Consequences(t.Context())
 	NoError(t, err)
-	WantInOutput(t, fmt.Sprint(got), "[1 other task will stop waiting and can start: refused 1 other task will be discarded: send]")
+	if len(got) > 0 {
+		t.Errorf("the preview announces %v", got)
+	}
 }
 
 func hiddenInputs(page string) url.Values {

@@ -18,11 +18,12 @@ import (
 // searchAndApply does what a command with a filter does. With interrupt, it stops after the first call.
 func (q repairEnv) searchAndApply(t *testing.T, action bulk.Action, filter pgqueue.TaskFilter, interrupt bool) {
 	t.Helper()
-	ids, err := bulk.Find(t.Context(), q.c, action.Narrow(filter), 0, nil)
+	filter = action.Narrow(filter)
+	ids, err := bulk.Find(t.Context(), q.c, filter, 0, nil)
 	NoError(t, err)
 	plan, err := bulk.Prepare(t.Context(), q.c, action, ids)
 	NoError(t, err)
-	_, err = plan.Apply(t.Context(), bulk.Options{OnResult: func(r bulk.Result) error {
+	_, err = plan.Apply(t.Context(), bulk.Options{Filter: &filter, OnResult: func(r bulk.Result) error {
 		if interrupt {
 			return context.Canceled
 		}
@@ -96,28 +97,35 @@ func TestQ35_RepeatedActions(t *testing.T) {
 	repairCases(t, cases)
 }
 
-func TestQ35_EndingAWorkflowKeepsItsFailureTasks(t *testing.T) {
+func TestQ35_EndingTasksKeepsTheirFailureTasks(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	keeps := func(action bulk.Action) func(*testing.T, repairEnv) {
+	keeps := func(action bulk.Action, byWorkflow bool) func(*testing.T, repairEnv) {
 		return func(t *testing.T, q repairEnv) {
 			q.DeclareRefund(t, true)
 			order := q.ChargedOrder(t)
 			q.SpawnItems(t, order, `{"task_name": "label"}`)
 			NoError(t, q.AwaitSpawned(t, order, "ALL"))
-			workflow := pgqueue.TaskFilter{Workflow: &order.ID}
+			var filter pgqueue.TaskFilter
+			if byWorkflow {
+				filter.Workflow = &order.ID
+			}
 			ready := pgqueue.TaskFilter{Workflow: &order.ID, Statuses: []pgqueue.TaskStatus{pgqueue.Ready}}
-			q.searchAndApply(t, action, workflow, true)
-			q.searchAndApply(t, action, workflow, false)
+			q.searchAndApply(t, action, filter, true)
+			q.searchAndApply(t, action, filter, false)
 			refund := q.Claim(t, q.Pool, q.Lease(t, time.Hour), q.FailureTask(t, order.ID), "refunds")
-			transfer := q.SpawnItems(t, refund, `{"task_name": "transfer"}`)[0]
+			transfer := q.SpawnItems(t, refund, `{"task_name": "transfer", "queue": "default"}`)[0]
 			NoError(t, q.AwaitSpawned(t, refund, "ALL"))
-			q.searchAndApply(t, action, workflow, false)
-			q.wantFound(t, ready, refund.ID, transfer)
-			workflow.TaskName = "refund"
-			q.searchAndApply(t, action, workflow, false)
-			q.wantFound(t, ready, transfer)
+			entry := q.SuspendParent(t, transfer, "ALL", `{"task_name": "entry"}`)[0]
+			q.searchAndApply(t, action, filter, false)
+			q.wantFound(t, ready, refund.ID, transfer, entry)
+			filter.TaskName = "refund"
+			q.searchAndApply(t, action, filter, false)
+			q.wantFound(t, ready, transfer, entry)
 		}
 	}
-	repairCases(t, map[string]func(*testing.T, repairEnv){"cancel": keeps(bulk.Cancel(false)), "discard": keeps(bulk.Discard())})
+	repairCases(t, map[string]func(*testing.T, repairEnv){
+		"cancel a workflow": keeps(bulk.Cancel(false), true), "discard a workflow": keeps(bulk.Discard(), true),
+		"cancel all": keeps(bulk.Cancel(false), false), "discard all": keeps(bulk.Discard(), false),
+	})
 }

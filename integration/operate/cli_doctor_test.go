@@ -51,18 +51,17 @@ func cliDoctor(t *testing.T, bin string) {
 	out := s.Fails(t, 1, "", "", "doctor")
 	for _, want := range []string{
 		"\nCRITICAL  waiting tasks, namespace ns1\n    No worker serves queue red: a task has been due for 3 hours.\n    -> Start a worker for queue red. If",
-		"\n       `pgqueue --namespace ns1 change --queue red --set-queue RIGHT_QUEUE`.\n",
+		"\n       `pgqueue --namespace ns1 change --status READY --queue red --set-queue RIGHT_QUEUE`.\n",
 		"\n    -> `revoke all on schema pgqueue from public`\n",
 		"\n    -> `pgqueue resume mail`\n",
 		"\n    -> `pgqueue --namespace shop resume mail`\n",
 		"\n    -> `select pgqueue.resume_queue('o''clock', namespace => 'default')`\n",
-		"\n    -> `pgqueue tasks --status FAILED,LOST --name spent` lists the permanently",
-		"\n       `pgqueue retry --status FAILED,LOST --name spent --skip-duplicates`.",
+		"\n    -> Fix the cause, then retry them:\n       `pgqueue retry --status FAILED,LOST --name spent`.",
 		" `pgqueue pause --name spent`.",
 		" `pgqueue edit`.\n",
 		"\n    -> `pgqueue tasks --status RETRYING --name waiting` lists the waiting tasks",
-		"\n    -> `pgqueue scopes 'api:*' --open` opens it.\n",
-		"\n    -> To raise the limit: `pgqueue scopes 'off' --capacity 1`.",
+		"\n    -> `pgqueue scopes 'api:*' --open` opens it, and the other keys of its",
+		"\n    -> To raise the limit: `pgqueue scopes off --capacity 1`.",
 		"\nwaiting tasks: 3 more, see them with --json\n",
 		"\n23 checks fine, 9 warnings, 10 critical.\n",
 	} {
@@ -72,8 +71,8 @@ func cliDoctor(t *testing.T, bin string) {
 	}
 
 	out = s.Fails(t, 1, "", "", "doctor", "--namespace", "default")
-	if !strings.Contains(out, " discard its\n       tasks: `pgqueue discard --status READY --name sennd`.") ||
-		!strings.Contains(out, " `pgqueue change --queue typed --name sennd --set-queue RIGHT_QUEUE`.\n") {
+	if !strings.Contains(out, " `pgqueue discard --status READY --queue typed --name sennd`.") ||
+		!strings.Contains(out, " `pgqueue change --status READY --queue typed --name sennd --set-queue RIGHT_QUEUE`.\n") {
 		t.Errorf("doctor does not say how to discard or move tasks without a handler:\n%s", out)
 	}
 

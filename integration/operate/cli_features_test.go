@@ -59,12 +59,12 @@ func cliFailureTasks(t *testing.T, bin string) {
 	}
 	run(0, "task "+refunded.String(), "failure task  "+refund.String()+", SUCCESSFUL")
 	run(0, "task "+refund.String(), "failure of    "+refunded.String())
-	run(0, "cancel --status READY --dry-run", "includes 1 failure task")
+	run(0, "cancel --status READY --dry-run", "failure tasks are left alone")
 
 	ui := e.UI(t, pgqueueui.Options{AllowWrite: true})
 	ui.Get(t, "/tasks/"+refunded.String(), http.StatusOK, "Failure task", `href="tasks/`+refund.String())
 	ui.Get(t, "/tasks/"+refund.String(), http.StatusOK, `<dt>Failure of</dt><dd>order <a href="tasks/`+refunded.String())
-	ui.Get(t, "/operate?do=discard&id="+pending.String(), http.StatusOK, "includes failure tasks (1)")
+	ui.GetWhenLoaded(t, ui.Send(t, http.MethodGet, "/sweeps?do=discard&queue=refunds", nil, nil).RedirectPath(t), "would have no effect")
 	ui.PostAction(t, "retry", refunded, nil).WantText(t, "may have undone its work")
 
 	run(1, "retry --status FAILED --yes", "1 RETRIED", "1 REFUSED", "only with --ignore-failure-task", "discards the failure task")

@@ -36,25 +36,23 @@ func cliAddress(t *testing.T, bin string) {
 	role := e.Role(t, "reader")
 	e.Grant(t, gen.RoleKindReader, role)
 	reader := CLIWithURL(bin, e.DB.URL(), "PGOPTIONS=-c role="+role)
-	for _, command := range []string{"edit --merge 1", "copy --merge 1", "change --set-priority 1", "run-now"} {
+	for _, command := range []string{`edit --merge {"a":1}`, `copy --merge {"a":1}`, "change --set-priority 1", "run-now"} {
 		WantInOutput(t, reader.Run(t, "", strings.Fields(command+" --status READY --dry-run")...), "40 tasks to")
 	}
-	reader.Fails(t, 1, "", "edit_task", "edit", "--merge", "1", "--status", "READY", "--yes")
+	reader.Fails(t, 1, "", "edit_task", "edit", "--merge", "{}", "--status", "READY", "--yes")
 }
 
-// Q37: a merge reports a scalar that it replaces, and a patch that is no object. The result is still that of the RFC.
+// Q37: a merge reports a scalar that it replaces. The result is still that of the RFC. Q40: a patch that is no object is refused.
 func cliMergeLosses(t *testing.T, bin string) {
 	slow.Long(t)
 	s, e := NewCLIEnv(t, bin)
-	const fix, whole = `{"to":{"country":"GB"}}`, "--merge is not a JSON object"
+	const fix = `{"to":{"country":"GB"}}`
+	s.Fails(t, 2, "", "--merge must be a JSON object", "edit", "--all", "--yes", "--merge", `[{"op":"remove","path":"/note"}]`)
+	s.Fails(t, 2, "", "--merge must be a JSON object", "copy", "--all", "--yes", "--join-groups", "--merge", `"{}"`)
 	for i, c := range []struct{ payload, merge, want string }{
 		{`{"to":"Mill Lane"}`, fix, "1 payload will lose members: to"},
 		{`"Mill Lane"`, fix, "1 payload will lose members: (the whole value)"},
 		{`["Mill Lane"]`, fix, "1 payload will lose members: [0:]"},
-		{`{"order":4}`, `[{"op":"remove","path":"/note"}]`, whole},
-		{`[1]`, `[2]`, whole},
-		{`1`, `null`, whole},
-		{`{}`, `"{}"`, whole},
 	} {
 		for _, command := range []string{"edit", "copy"} {
 			for j, byID := range []bool{true, false} {
@@ -67,7 +65,7 @@ func cliMergeLosses(t *testing.T, bin string) {
 				}
 				for _, flags := range []string{"--dry-run --json", "--yes"} {
 					p := s.Start(t, "", append(args, strings.Fields(flags)...)...)
-					warns := byID || flags != "--yes" || c.want == whole // a script with a filter reads no payloads
+					warns := byID || flags != "--yes" // a script with a filter reads no payloads
 					if code := p.Wait(t); code != 0 || strings.Contains(p.Stderr.String(), "warning: "+c.want) != warns {
 						t.Errorf("%s %s: exit code %d and %s", args, flags, code, &p.Stderr)
 					}

@@ -123,7 +123,7 @@ func TestQ52_ReplacingCopiesShareOneTask(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	const latest = `"active_key": "k", "on_duplicate": "LATEST", "max_attempts": 1`
-	replacing := pgqueue.CopyOptions{DiscardOriginal: true, JoinGroups: true}
+	replacing := pgqueue.CopyOptions{DiscardOriginal: true}
 	versions := func(t *testing.T, q repairEnv, members ...string) (ids []pgqueue.TaskID) {
 		t.Helper()
 		for i, m := range members {

@@ -12,7 +12,8 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// mergeExamples has the original, the patch and the result of each example in appendix A of RFC 7396, and then one with large numbers.
+// mergeExamples has the original, the patch and the result of each example in appendix A of RFC 7396 whose patch is an object, and then
+// one with large numbers.
 const mergeExamples = `{"a":"b"} {"a":"c"} {"a":"c"}
 {"a":"b"} {"b":"c"} {"a":"b","b":"c"}
 {"a":"b"} {"a":null} {}
@@ -21,10 +22,6 @@ const mergeExamples = `{"a":"b"} {"a":"c"} {"a":"c"}
 {"a":"c"} {"a":["b"]} {"a":["b"]}
 {"a":{"b":"c"}} {"a":{"b":"d","c":null}} {"a":{"b":"d"}}
 {"a":[{"b":"c"}]} {"a":[1]} {"a":[1]}
-["a","b"] ["c","d"] ["c","d"]
-{"a":"b"} ["c"] ["c"]
-{"a":"foo"} null null
-{"a":"foo"} "bar" "bar"
 {"e":null} {"a":1} {"a":1,"e":null}
 [1,2] {"a":"b","c":null} {"a":"b"}
 {} {"a":{"bb":{"ccc":null}}} {"a":{"bb":{}}}
@@ -56,6 +53,16 @@ func TestQ40_MergePatch(t *testing.T) {
 			NoError(t, ErrorOf(q.c.CopyTask(t.Context(), id, pgqueue.CopyOptions{})))
 			q.wantCopy(t, id, pgqueue.Created)
 			q.wantCopy(t, id, pgqueue.Reused)
+		},
+		"a patch that is no object is refused": func(t *testing.T, q repairEnv) {
+			id := q.One(t, `"payload": {"order": 4}`)
+			for _, patch := range []string{`[{"op": "remove", "path": "/note"}]`, `"{\"order\": 5}"`, "null", "5"} {
+				edit := pgqueue.PayloadEdit{MergePatch: []byte(patch)}
+				WantInvalidArgument(t, ErrorOf(q.c.EditTask(t.Context(), id, edit)), "must be an object")
+				WantInvalidArgument(t, ErrorOf(q.c.ExplainEdits(t.Context(), []pgqueue.TaskID{id}, edit)), "must be an object")
+				q.wantNoCopy(t, id, pgqueue.CopyOptions{MergePatch: edit.MergePatch, DiscardOriginal: true}, pgqueue.ErrInvalidArgument)
+			}
+			q.wantAudit(t)
 		},
 		"bad arguments": func(t *testing.T, q repairEnv) {
 			id, empty := q.One(t, `"payload": {}`), []byte("{}")

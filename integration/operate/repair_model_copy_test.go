@@ -33,8 +33,8 @@ func (m *incident) edit() {
 
 // replace replaces tasks by corrected copies.
 func (m *incident) replace() {
-	options := pgqueue.CopyOptions{Patch: m.patch(), DiscardOriginal: true, JoinGroups: m.chance(70)}
-	plan, selected := m.plan(fmt.Sprint("replace, join groups ", options.JoinGroups), bulk.Copy(options))
+	options := pgqueue.CopyOptions{Patch: m.patch(), DiscardOriginal: true}
+	plan, selected := m.plan("replace", bulk.Copy(options))
 	positioned := m.where((*incidentTask).unresolved)
 	effect := m.apply(plan)
 	for _, r := range effect.changed {
@@ -53,9 +53,7 @@ func (m *incident) replace() {
 			}
 		}
 	}
-	if options.JoinGroups {
-		m.checkUnnoticed(selected, effect)
-	}
+	m.checkUnnoticed(selected, effect)
 	m.checkPreview(effect)
 }
 

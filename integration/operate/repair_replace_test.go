@@ -18,9 +18,9 @@ import (
 )
 
 // replaceAfterPreview replaces a task by a copy, and returns that. The preview must list exactly these consequences.
-func (q repairEnv) replaceAfterPreview(t *testing.T, id uuid.UUID, joinGroups bool, want ...bulk.Kind) uuid.UUID {
+func (q repairEnv) replaceAfterPreview(t *testing.T, id uuid.UUID, want ...bulk.Kind) uuid.UUID {
 	t.Helper()
-	options := pgqueue.CopyOptions{DiscardOriginal: true, JoinGroups: joinGroups}
+	options := pgqueue.CopyOptions{DiscardOriginal: true}
 	plan, err := bulk.Prepare(t.Context(), q.c, bulk.Copy(options), []uuid.UUID{id})
 	NoError(t, err)
 	got, err := plan.Consequences(t.Context())
@@ -46,7 +46,7 @@ func TestQ41_Replacement(t *testing.T) {
 		"the outcome lasts until a retry": func(t *testing.T, q repairEnv) {
 			id := q.One(t, `"payload": {}`)
 			q.Fail(t, q.Pool, q.WantDue(t, id)[0], gen.TaskStatusReady)
-			q.replaceAfterPreview(t, id, true)
+			q.replaceAfterPreview(t, id)
 			q.ArchiveAll(t)
 			q.wantChange(t, pgqueue.TaskChange{Queue: "other"}, "CHANGED", id)
 			q.wantFound(t, pgqueue.TaskFilter{DiscardReason: pgqueue.ReasonReplaced}, id)
@@ -65,26 +65,31 @@ func TestQ41_Replacement(t *testing.T) {
 				child := q.SuspendParent(t, parent, "ALL", `{"task_name": "pick"}`)[0]
 				q.wantNoCopy(t, child, pgqueue.CopyOptions{Options: []byte(`{"sequence_key": "p"}`), DiscardOriginal: true}, pgqueue.ErrInvalidState)
 				copied := Value[uuid.UUID](t, q.Session(t, level),
-					"select task_id from pgqueue.copy_task($1::uuid, discard_original => true, namespace => $2::text)", q.replaceAfterPreview(t, child, false), q.NS)
+					"select task_id from pgqueue.copy_task($1::uuid, discard_original => true, namespace => $2::text)", q.replaceAfterPreview(t, child), q.NS)
 				q.Wake(t)
 				q.Complete(t, q.Pool, q.WantDue(t, copied)[0])
 				WantInOutput(t, Value[string](t, q.Pool, "select array_agg(status)::text from pgqueue.list_children($1::uuid, namespace => $2::text)", parent, q.NS), "{SUCCESSFUL}")
 				q.RunInOrder(t, parent)
 			}
 		},
-		"a group sees a discard by default": func(t *testing.T, q repairEnv) {
-			ids := q.EnqueueItems(t, `[{"task_name": "a", "sequence_key": "s"}, {"task_name": "b", "after": [1]}, {"task_name": "c", "sequence_key": "s"}]`)
-			q.wantNoCopy(t, ids[0], pgqueue.CopyOptions{JoinGroups: true}, pgqueue.ErrInvalidArgument)
-			q.RunInOrder(t, q.replaceAfterPreview(t, ids[0], false, bulk.Discarded), ids[2])
-			q.WantStatus(t, ids[1], gen.TaskStatusDiscarded)
+		"a dependent waits for the copy, whatever join_groups says": func(t *testing.T, q repairEnv) {
+			for _, needsSuccess := range []bool{true, false} {
+				for _, join := range []*bool{nil, new(true), new(false)} {
+					ids := q.EnqueueItems(t, fmt.Sprintf(`[{"task_name": "a"}, {"task_name": "b", "after": [1], "needs_success": %t}]`, needsSuccess))
+					copied := Value[uuid.UUID](t, q.Pool,
+						"select task_id from pgqueue.copy_task($2, discard_original => true, join_groups => $3, namespace => $1)", q.NS, ids[0], join)
+					q.Wake(t)
+					q.RunInOrder(t, copied, ids[1])
+				}
+			}
 		},
-		"a copy that joins revives the dependent, and goes ahead of it": func(t *testing.T, q repairEnv) {
+		"a copy revives the dependent, and goes ahead of it": func(t *testing.T, q repairEnv) {
 			ids := q.EnqueueItems(t, `[{"task_name": "a", "sequence_key": "s"}, {"task_name": "b", "after": [1], "sequence_key": "s"}]`)
-			first := q.replaceAfterPreview(t, ids[0], true)
+			first := q.replaceAfterPreview(t, ids[0])
 			q.Cancel(t, first)
 			q.Wake(t)
 			q.ArchiveAll(t)
-			q.RunInOrder(t, q.replaceAfterPreview(t, first, true, bulk.RunAgain), ids[1])
+			q.RunInOrder(t, q.replaceAfterPreview(t, first, bulk.RunAgain), ids[1])
 		},
 		"a task that only a refused claim has seen is not compensated": func(t *testing.T, q repairEnv) {
 			q.declareRefund(t, true)
@@ -92,18 +97,18 @@ func TestQ41_Replacement(t *testing.T) {
 			id := q.Add(t, gen.EnqueueParams{TaskName: "order"})
 			q.WantDue(t)
 			q.resume(t, pgqueue.PauseTarget{TaskName: "order"})
-			q.WantDue(t, q.replaceAfterPreview(t, id, false))
+			q.WantDue(t, q.replaceAfterPreview(t, id))
 		},
 		"the copy of a started task waits for the compensation": func(t *testing.T, q repairEnv) {
 			q.declareRefund(t, true)
 			order := q.ChargedOrder(t)
 			q.Call(t, "snooze", order, "'1 hour'")
-			copied := q.replaceAfterPreview(t, order.ID, false, bulk.FailureTask)
+			copied := q.replaceAfterPreview(t, order.ID, bulk.FailureTask)
 			q.RunInOrder(t, q.FailureTask(t, order.ID), copied)
 
 			failed, refund := q.FailedOrder(t)
 			running := q.WantDue(t, refund)[0]
-			copied = q.replaceAfterPreview(t, failed, false)
+			copied = q.replaceAfterPreview(t, failed)
 			q.WantDue(t)
 			q.Complete(t, q.Pool, running)
 			q.Wake(t)
@@ -115,7 +120,7 @@ func TestQ41_Replacement(t *testing.T) {
 			copyStartsAtOnce := func() {
 				t.Helper()
 				order, letter := q.FailedOrder(t)
-				q.Complete(t, q.Pool, q.Claim(t, q.Pool, lease, q.replaceAfterPreview(t, order, false), "default"))
+				q.Complete(t, q.Pool, q.Claim(t, q.Pool, lease, q.replaceAfterPreview(t, order), "default"))
 				q.WantStatus(t, letter, gen.TaskStatusReady)
 			}
 			copyStartsAtOnce()
@@ -130,7 +135,7 @@ func TestQ41_Replacement(t *testing.T) {
 			lease := q.Lease(t, time.Hour)
 			order, refund := q.FailedOrder(t)
 			running := q.Claim(t, q.Pool, lease, refund, "refunds")
-			copied := q.replaceAfterPreview(t, order, false)
+			copied := q.replaceAfterPreview(t, order)
 			q.WantDue(t)
 			q.Complete(t, q.Pool, running)
 			q.Wake(t)
@@ -138,7 +143,7 @@ func TestQ41_Replacement(t *testing.T) {
 
 			Exec(t, q.Pool, "select pgqueue.open_lease('refunds', '1 hour', '{refunds}', namespace => $1::text)", q.NS)
 			order, refund = q.FailedOrder(t)
-			copied = q.replaceAfterPreview(t, order, false)
+			copied = q.replaceAfterPreview(t, order)
 			q.WantDue(t)
 			q.Complete(t, q.Pool, q.Claim(t, q.Pool, lease, refund, "refunds"))
 			q.Wake(t)
@@ -148,14 +153,14 @@ func TestQ41_Replacement(t *testing.T) {
 			q.declareRefund(t, false)
 			order, refund := q.FailedOrder(t)
 			q.ArchiveAll(t)
-			copied := q.replaceAfterPreview(t, refund, false)
+			copied := q.replaceAfterPreview(t, refund)
 			WantInOutput(t, Value[string](t, q.Pool, "select steps::text from pgqueue.get_failure($1::uuid, $2::text)", copied, q.NS), "ch_1")
 			q.Retry(t, q.Pool, order)
 			q.WantDue(t, order)
 
 			order, refund = q.FailedOrder(t)
 			q.Fail(t, q.Pool, q.WantDue(t, refund)[0], gen.TaskStatusReady)
-			q.replaceAfterPreview(t, refund, false)
+			q.replaceAfterPreview(t, refund)
 			_, err := q.c.Retry(t.Context(), order)
 			WantInOutput(t, fmt.Sprint(err), "may have undone")
 			_, err = q.c.Retry(t.Context(), refund)
@@ -168,7 +173,7 @@ func TestQ41_Replacement(t *testing.T) {
 			q.Clock.Stop(t, Noon.Add(time.Second))
 			q.Cancel(t, ids[0])
 			q.Wake(t)
-			action := bulk.Copy(pgqueue.CopyOptions{DiscardOriginal: true, JoinGroups: true})
+			action := bulk.Copy(pgqueue.CopyOptions{DiscardOriginal: true})
 			plan, err := bulk.Prepare(t.Context(), q.c, action, append(ids, q.FailureTask(t, ids[1])))
 			NoError(t, err)
 			preview, err := plan.Preview(t.Context(), 0, nil)

@@ -123,7 +123,7 @@ func TestQ37_FormAsksBeforeALoss(t *testing.T) {
 	repairCases(t, map[string]func(*testing.T, repairEnv){"shown": asks(false), "hidden": asks(true)})
 }
 
-// Q37: the web UI asks again before a merge replaces a scalar, or a whole payload even if that has no members to lose.
+// Q37: the web UI asks again before a merge replaces a scalar, and refuses a patch that is no object.
 func TestQ37_FormAsksBeforeAMergeReplaces(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
@@ -139,10 +139,9 @@ func TestQ37_FormAsksBeforeAMergeReplaces(t *testing.T) {
 				if strings.Contains(page, "Mill Lane") == hidden {
 					t.Errorf("the page is wrong about the payload:\n%s", page)
 				}
-				page = submitPage(t, ui, "/operate", page, "merge", `"GB"`).Text
-				WantInOutput(t, page, "Nothing was changed yet. The patch is not a JSON object", "2 tasks anyway")
+				WantInOutput(t, submitPage(t, ui, "/operate", page, "merge", `"GB"`).Text, "it must be an object")
 				q.wantAudit(t)
-				submitPage(t, ui, "/operate", page, "merge", `"GB"`).WantText(t, "2 done")
+				submitPage(t, ui, "/operate", page, "merge", `{"country": "GB"}`).WantText(t, "2 done")
 			}
 		}
 	}

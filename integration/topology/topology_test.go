@@ -88,7 +88,7 @@ func TestN3_NewNode(t *testing.T) {
 	}
 	rows, err := admin.Query(t.Context(), `select format('%I(%s)', proname, array_to_string(array_fill('null'::text, array[pronargs]), ', '))
 		from pg_proc where pronamespace = 'pgqueue'::regnamespace and prosecdef
-			and proname not in ('cron_warning', 'fingerprint', 'next_tick', 'oldest_client_version', 'schema_version', 'set_audit_context') -- these read no user data
+			and proname not in ('cron_warning', 'fingerprint', 'next_tick', 'oldest_client_version', 'require_match', 'schema_version', 'set_audit_context') -- these read no user data
 			and proname <> 'list_namespaces'`)
 	must(t, err)
 	calls, err := pgx.CollectRows(rows, pgx.RowTo[string])

@@ -25,9 +25,6 @@ func Merge(target, patch json.RawMessage) (json.RawMessage, error) {
 // IsObject reports whether valid JSON is an object.
 func IsObject(text json.RawMessage) bool { return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) }
 
-// Replaces reports whether there is a merge patch that is not an object, so that [Merge] returns it whatever the target is.
-func Replaces(patch json.RawMessage) bool { return patch != nil && !IsObject(patch) }
-
 func merge(target, patch any) any {
 	changes, ok := patch.(object)
 	if !ok {

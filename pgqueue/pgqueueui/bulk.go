@@ -31,7 +31,8 @@ const (
 // bulkAction is an action on all tasks that match a search. Its first phase finds the tasks. Once the user has confirmed, its second phase
 // applies the action. Both run in the background, and outlive the HTTP requests that start them.
 type bulkAction struct {
-	start time.Time
+	start  time.Time
+	filter pgqueue.TaskFilter
 
 	mu sync.Mutex
 	bulkProgress
@@ -97,7 +98,7 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 		what.Description += " Failure tasks and their children are left alone, unless you search for them by name."
 	}
 	query.Del("do")
-	b := &bulkAction{start: time.Now(), bulkProgress: bulkProgress{
+	b := &bulkAction{start: time.Now(), filter: filter, bulkProgress: bulkProgress{
 		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
 		Reasons: map[string]int{}, audited: describeFilter(query, filter, "payload", "payload_contains"),
 	}}
@@ -106,7 +107,7 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 		b.audited += ", only duplicates"
 	}
 	s.storeBulk(b)
-	s.runPhase(func() { s.find(b, filter) })
+	s.runPhase(func() { s.find(b) })
 	return view{location: "sweeps/" + b.ID}, nil
 }
 
@@ -254,16 +255,16 @@ func (b *bulkAction) locked(f func()) {
 	f()
 }
 
-// find is the first phase of a bulk action. It stores in b the IDs of the tasks that match filter and the preview of the action, or an
+// find is the first phase of a bulk action. It stores in b the IDs of the tasks that match b.filter and the preview of the action, or an
 // error message.
-func (s *Handler) find(b *bulkAction, filter pgqueue.TaskFilter) {
-	if err := s.findAndPreview(s.background.ctx, b, filter); err != nil {
+func (s *Handler) find(b *bulkAction) {
+	if err := s.findAndPreview(s.background.ctx, b); err != nil {
 		b.locked(func() { b.Err = s.options.Explain(err) })
 	}
 }
 
-func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqueue.TaskFilter) error {
-	ids, err := bulk.Find(ctx, s.client, filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
+func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction) error {
+	ids, err := bulk.Find(ctx, s.client, b.filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
 	if err != nil {
 		return err
 	}
@@ -274,7 +275,7 @@ func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction, filter pgqu
 	if ids, err = unconfirmed.Select(ctx, s.client, ids); err != nil {
 		return err
 	}
-	signal := filter.AwaitedSignal
+	signal := b.filter.AwaitedSignal
 	if signal == "*" {
 		signal = ""
 	}
@@ -332,7 +333,9 @@ func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 			b.locked(func() { b.record(result, s.options.Explain) })
 			return nil
 		}
-		_, err = plan.Apply(ctx, bulk.Options{Selection: b.audited, Concurrency: bulkConcurrency, Seen: b.hashes, OnResult: record})
+		_, err = plan.Apply(ctx, bulk.Options{
+			Selection: b.audited, Filter: &b.filter, Concurrency: bulkConcurrency, Seen: b.hashes, OnResult: record,
+		})
 	}
 	s.expire()
 	b.locked(func() {

@@ -64,7 +64,7 @@ func (p preview) Seen() []string {
 
 // Accepted returns the value of acceptedField.
 func (u submission) Accepted() string {
-	if u.Change == nil || u.Change.Losing == 0 && !u.Change.Replaces {
+	if u.Change == nil || u.Change.Losing == 0 {
 		return ""
 	}
 	return editDigest(u.Form)
@@ -80,7 +80,7 @@ func editDigest(form url.Values) string {
 }
 
 // review returns nil if a submitted form may be performed. The form must be shown again if a payload in seen has changed, if the operator
-// has asked for a preview, or if it has not shown yet that its edit removes members or merges something other than an object.
+// has asked for a preview, or if it has not shown yet that its edit removes members.
 func (s *Handler) review(r *http.Request, built bulk.Action, ids []pgqueue.TaskID, seen bulk.Seen) (*submission, error) {
 	changed, err := seen.Changed(r.Context(), s.client, ids)
 	if err != nil {

@@ -134,27 +134,29 @@ func TestNeutralize(t *testing.T) {
 	}
 }
 
-// withOffers builds buttons from the SQL calls in Finding.Remedy, the suggested fix for a diagnosed problem. A name in that SQL, such as a
-// queue's, must appear intact in the button's URL, even if it contains quotes, backslashes or what looks like a function call.
+// withOffers builds buttons from Finding.Actions. A name, such as a queue's, must appear intact in the button's URL.
 func TestOffersKeepNames(t *testing.T) {
-	const name, literal = "it's `pgqueue.retry(` \\", "E'it''s `pgqueue.retry(` \\\\'"
+	const name, literal = "it's `pgqueue.retry(` \\", "\"it's `pgqueue.retry(` \\\\\""
 	escaped := url.QueryEscape(name)
-	for remedy, want := range map[string]string{
-		"`select pgqueue.resume_queue(NAME, namespace => 'n')`":                                                   "pause?do=resume&queue=" + escaped,
-		"`select pgqueue.pause_tasks(task_name => NAME, namespace => 'n')`":                                       "pause?do=pause&type=" + escaped,
-		"`select pgqueue.discard_many(ids) from pgqueue.find_tasks('{READY}', NAME, namespace => 'n') f`":         "sweeps?do=discard&name=" + escaped + "&status=READY",
-		"`select from pgqueue.find_tasks('{READY}', queue => NAME) f, pgqueue.change_tasks(f.ids, queue => 'q')`": "sweeps?do=change&queue=" + escaped + "&status=READY",
+	for action, want := range map[string]string{
+		`"resume", "queue": NAME`:                                "pause?do=resume&queue=" + escaped,
+		`"pause", "task_names": [NAME]`:                          "pause?do=pause&type=" + escaped,
+		`"discard", "statuses": ["READY"], "task_names": [NAME]`: "sweeps?do=discard&name=" + escaped + "&status=READY",
+		`"change", "statuses": ["READY"], "queue": NAME`:         "sweeps?do=change&queue=" + escaped + "&status=READY",
 		// no button, because this fairness key is not paused
-		"`select pgqueue.resume_tasks(fairness_key => NAME)`": "",
+		`"resume", "fairness_key": NAME`: "",
+		// no button, because it would ignore a part of the scope
+		`"discard", "statuses": ["READY"], "filter_of_a_later_release": NAME`: "",
 	} {
 		var got []string
-		for _, f := range withOffers([]pgqueue.Finding{{Remedy: new(strings.ReplaceAll(remedy, "NAME", literal))}}, pauses{{"queue", name}}) {
+		found := pgqueue.Finding{Actions: []byte(`[{"action": ` + strings.ReplaceAll(action, "NAME", literal) + "}]")}
+		for _, f := range withOffers([]pgqueue.Finding{found}, pauses{{"queue", name}}) {
 			for _, offer := range f.Offers {
 				got = append(got, offer.URL)
 			}
 		}
 		if strings.Join(got, " ") != want {
-			t.Errorf("%s offers %q, want %q", remedy, got, want)
+			t.Errorf("%s offers %q, want %q", action, got, want)
 		}
 	}
 }

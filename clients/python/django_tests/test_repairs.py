@@ -240,6 +240,20 @@ class Previews(AdminCase):
             self.assertIn("52 tasks cancelled", text(self.confirm(page)))
         self.assertCountEqual(self.listed(status="READY"), [spared, later])
 
+    def test_confirmation_takes_only_the_searched_status(self) -> None:
+        retried, other = end(enqueue()), end(enqueue())
+        page = self.act("cancel", other, url=f"{TASKS}?status=FAILED", index=0, select_across=1)
+        sql("select pgqueue.retry(%s::uuid)", retried)
+        self.assertIn("no longer matches the search", text(self.confirm(page)))
+        self.assertEqual((self.listed(status="READY"), self.listed(status="DISCARDED")), ([retried], [other]))
+
+    def test_select_all_cancels_failure_tasks_only_by_name(self) -> None:
+        (_, refund), other = compensated(), enqueue()
+        self.confirm(self.act("cancel", other, url=f"{TASKS}?status=READY", index=0, select_across=1))
+        self.assertEqual(self.listed(status="READY"), [refund])
+        self.confirm(self.act("cancel", refund, url=f"{TASKS}?name=refund", index=0, select_across=1))
+        self.assertEqual(self.listed(status="READY"), [])
+
 
 class Order(TestCase):
     def test_cancel_releases_no_selected_task(self) -> None:

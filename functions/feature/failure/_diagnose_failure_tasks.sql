@@ -16,18 +16,25 @@ begin
 	return query
 	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 		format('Failure tasks of type %s did not succeed (%s FAILED or LOST), so the failures that they are for remain unhandled.',
-			f.name, sum(f.tasks)) collate "default",
-		format('`pgqueue errors` shows the cause. Discard the tasks that you have handled yourself. Fix the cause, and retry the rest: %s.',
-			pgqueue._bulk_command('retry', '{FAILED,LOST}', f.name, p_namespace)) collate "default"
+			f.name, f.tasks) collate "default",
+		format('`pgqueue errors` shows the cause. Discard the tasks that you have handled yourself. '
+			'Fix the cause, and retry the rest: `%s`.',
+			a.retry ->> 'statement') collate "default",
+		jsonb_build_array(a.retry)
 	from (
-		select t.name, 1::bigint as tasks
-		from pgqueue.task_live t
-		where t.namespace = p_namespace and t.lease_id is not null and t.status in ('FAILED', 'LOST') and t.name = any (v_names)
-		union all
-		select a.name, a.tasks from pgqueue._archived a
-		where a.namespace = p_namespace and a.status in ('FAILED', 'LOST') and a.name = any (v_names)
+		select o.name, sum(o.tasks) as tasks
+		from (
+			select t.name, 1::bigint as tasks
+			from pgqueue.task_live t
+			where t.namespace = p_namespace and t.lease_id is not null and t.status in ('FAILED', 'LOST') and t.name = any (v_names)
+			union all
+			select c.name, c.tasks from pgqueue._archived c
+			where c.namespace = p_namespace and c.status in ('FAILED', 'LOST') and c.name = any (v_names)
+		) o
+		group by o.name
 	) f
-	group by f.name
+	cross join lateral pgqueue._action(p_namespace, 'retry',
+		jsonb_build_object('statuses', array['FAILED', 'LOST'], 'task_names', array[f.name])) a (retry)
 	order by f.name;
 end
 $$;

@@ -10,9 +10,14 @@ select 'groups', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Task %s of type %s has waited for %s: its group is open, and it cannot start until the group is sealed.',
 		g.id, g.name, pgqueue._format_duration(p_now - g.created_at)),
 	format('If the group is complete or approved, run `select pgqueue.seal_group(%L, namespace => %L)`. If the task is no longer needed, '
-		'run `select pgqueue.discard(%L, %L)`.', g.id, p_namespace, g.id, p_namespace)
-from pgqueue._dependent_tasks(p_namespace, 10000) g
-where pgqueue._group_wait(g.id, 'open') = any (g.waits) and g.created_at <= p_now - interval '1 day'
+		'run `%s`.', g.id, p_namespace, a.discard ->> 'statement'),
+	jsonb_build_array(a.discard)
+from (
+	select o.id, o.name, o.created_at from pgqueue._dependent_tasks(p_namespace, 10000) o
+	where pgqueue._group_wait(o.id, 'open') = any (o.waits) and o.created_at <= p_now - interval '1 day'
+	order by o.id
+	limit 3
+) g
+cross join lateral pgqueue._action(p_namespace, 'discard', jsonb_build_object('task_id', g.id)) a (discard)
 order by g.id
-limit 3
 $$;

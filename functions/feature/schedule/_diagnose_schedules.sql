@@ -13,10 +13,12 @@ select 'schedules', 'WARNING'::pgqueue.severity, p_namespace,
 		then format(
 			'`select pgqueue.run_schedules(namespace => %L)`. Workers call it automatically. Without them, call it every second.',
 			p_namespace)
-		else format('Declare it with another task, or end it: `select pgqueue.end_schedule(%L, %L)`.', s.name, p_namespace)
-	end
+		else format('Declare it with another task, or end it: `%s`.', a.ending ->> 'statement')
+	end,
+	case when s.error is not null then jsonb_build_array(a.ending) end
 from pgqueue.schedule s
 cross join lateral (select least(s.next_at, s.failing_since) as since) d
+cross join lateral pgqueue._action(p_namespace, 'end_schedule', jsonb_build_object('schedule', s.name)) a (ending)
 where s.namespace = p_namespace and s.due_at is not null and d.since < p_now - interval '1 minute'
 	and (s.missed_until is null or s.error is not null or s.due_at < p_now - interval '1 minute')
 order by d.since, s.name

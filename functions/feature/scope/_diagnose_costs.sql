@@ -18,11 +18,13 @@ begin
 			case o.tasks when 1 then '1 task that costs' when {{ template "max scanned" }} then o.tasks || ' tasks or more that cost'
 				else o.tasks || ' tasks that cost' end,
 			r.rate, pgqueue._format_duration(r.per), o.task_id, o.cost),
-		format('To raise the limit: `select pgqueue.declare_scope(%L, capacity => %s, rate => %s, per => %L, namespace => %L)`. '
-			'Otherwise discard such tasks, or replace them by copies with lower resource_costs.',
-			r.key, r.capacity, o.cost, r.per, p_namespace)
+		format('To raise the limit: `%s`. Otherwise discard such tasks, or replace them by copies with lower resource_costs.',
+			a.limits ->> 'statement'),
+		jsonb_build_array(a.limits)
 	from unnest(v_capacities) r
 	cross join lateral pgqueue._count_oversized(p_namespace, r.key, r.rate) o
+	cross join lateral pgqueue._action(p_namespace, 'set_limits',
+		jsonb_build_object('resource_key', r.key, 'capacity', r.capacity, 'rate', o.cost, 'per', r.per)) a (limits)
 	where o.tasks > 0
 	order by r.key;
 end

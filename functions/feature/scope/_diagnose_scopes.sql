@@ -65,24 +65,14 @@ begin
 			else 'it has free capacity, but its tasks have not been woken.'
 		end,
 		case c.kind
-			when 'closed' then (
-				select string_agg(format('`select pgqueue.close_scope(%L, delay => ''0'', namespace => %L)`', s.key, p_namespace),
-					' and ' order by s.key)
-				from unnest(v_closed) s (key)
-				where s.key in (b.key, pgqueue._key_class(b.key))
-			) || ' opens it.'
+			when 'closed' then o.statements || ' opens it' || case when o.by_class then ', and the other keys of its class.' else '.' end
 			when 'unclaimed' then format('Start or add workers that run that task, in queue %s.', u.queue)
 			when 'unused' then 'Add workers for these tasks. Raising the limit would not help.'
 			when 'unswept' then format('`select pgqueue.wake_step(%L)`. Workers call it automatically. Without them, call it every second.',
 				p_namespace)
-			else format('To raise the limit: `select pgqueue.declare_scope(%s)`. Otherwise shorten the tasks or enqueue fewer.',
-				concat_ws(', ', quote_literal(b.key),
-				'capacity => ' || case c.kind when 'full' then least(greatest(2 * l.capacity, 1), {{ template "max capacity" }})
-					else l.capacity end,
-				'rate => ' || case c.kind when 'rate' then least(2 * l.rate, {{ template "max rate" }}) else l.rate end,
-				'per => ' || quote_literal(l.per),
-				'namespace => ' || quote_literal(p_namespace)))
-		end
+			else format('To raise the limit: `%s`. Otherwise shorten the tasks or enqueue fewer.', a.limits ->> 'statement')
+		end,
+		case when c.kind = 'closed' then o.actions when c.kind in ('full', 'rate') then jsonb_build_array(a.limits) end
 	from unnest(v_keys, v_tasks, v_since) b (key, tasks, since)
 	join unnest(v_capacities) l on l.key = b.key
 	left join lateral (
@@ -104,6 +94,16 @@ begin
 		from jsonb_array_elements(pgqueue._running_json(p_namespace, l.holders)) t
 		limit 1
 	) h on true
+	cross join lateral (
+		select jsonb_agg(n.opening order by s.key) as actions, bool_or(s.key <> b.key) as by_class,
+			string_agg(format('`%s`', n.opening ->> 'statement'), ' and ' order by s.key) as statements
+		from unnest(v_closed) s (key)
+		cross join lateral pgqueue._action(p_namespace, 'open_key', jsonb_build_object('resource_key', s.key)) n (opening)
+		where s.key in (b.key, pgqueue._key_class(b.key))
+	) o
+	cross join lateral pgqueue._action(p_namespace, 'set_limits', jsonb_build_object('resource_key', b.key,
+		'capacity', case c.kind when 'full' then least(greatest(2 * l.capacity, 1), {{ template "max capacity" }}) else l.capacity end,
+		'rate', case c.kind when 'rate' then least(2 * l.rate, {{ template "max rate" }}) else l.rate end, 'per', l.per)) a (limits)
 	where c.kind is not null
 	order by b.tasks desc, b.key;
 end

@@ -56,6 +56,9 @@ begin
 	where s.namespace = v_namespace and s.task_id = v_id and s.kind = 'SIGNAL'
 		and send_signal.name = any (coalesce(s.signals, array[s.name]));
 	if v_task.status <> 'SUCCESSFUL' and (v_wait.deadline <= v_now) is not true then
+		if {{ template "match is required" }} then
+			perform pgqueue._check_match(v_namespace, array[v_id]);
+		end if;
 		v_bytes := octet_length(v_value::text);
 		insert into pgqueue.signal (namespace, task_id, generation, name, bytes, sent_at, value)
 		values (v_namespace, v_id, v_task.generation, send_signal.name, v_bytes, v_now,

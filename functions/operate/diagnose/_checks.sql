@@ -21,6 +21,7 @@ values
 	('stuck_tasks', 'NAMESPACE', 'No task waits for something that cannot happen.'),
 	('poison_tasks', 'NAMESPACE', 'No task repeatedly crashes its worker.'),
 	('failures', 'NAMESPACE', 'Few tasks have failed in the last hour.'),
+	('lost_tasks', 'NAMESPACE', null),
 	('expired_leases', 'NAMESPACE', 'No task with an expired lease is overdue for reclaiming.'),
 	('retention', 'NAMESPACE',
 		format('Finished tasks are pruned on time: successful ones after %s, others after %s, in namespace %s, '

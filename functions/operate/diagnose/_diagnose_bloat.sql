@@ -4,7 +4,7 @@
 -- - What a fillfactor reserves.
 -- - A page of the history's primary key for each unsuccessful task, which outlasts the successful tasks on that page.
 create or replace function pgqueue._diagnose_bloat()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

@@ -2,7 +2,7 @@
 -- for ten minutes. A burst of tasks can briefly cause that many dead rows. So a table is reported only if one of these also holds:
 -- autovacuum is off, all its workers are busy, or the table's last vacuum was more than a day ago.
 create or replace function pgqueue._diagnose_dead_rows(p_now timestamptz)
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

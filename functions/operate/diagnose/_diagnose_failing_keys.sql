@@ -13,7 +13,9 @@ as $$
 select distinct on (t.name) 'failures', 'WARNING'::pgqueue.severity, p_namespace,
 	format('Tasks of type %s with one active key have failed %s times in a row. Last error: %s', t.name, t.failures,
 		regexp_replace(e.error, '^(.{200}).+', E'\\1...')),
-	format('`pgqueue task %s` shows the failure. Fix the cause. To end the backoff early, pass the type to `pgqueue run-now --name`.', t.id)
+	format('`%s` shows the failure. Fix the cause. To end the backoff early, pass the ID of the key''s pending task to `pgqueue run-now`.',
+		c.showing ->> 'statement'),
+	jsonb_build_array(c.showing)
 from (
 	select distinct s.task_id
 	from (select o.task_id from pgqueue.attempt o where o.namespace = p_namespace order by o.task_id desc limit 1000) s
@@ -28,6 +30,7 @@ cross join lateral (
 cross join lateral (
 	select o.error from pgqueue.attempt o where o.namespace = p_namespace and o.task_id = t.id order by o.lease_number desc limit 1
 ) e
+cross join lateral pgqueue._action(p_namespace, 'show', jsonb_build_object('task_id', t.id)) c (showing)
 where t.failures >= 5
 order by t.name, t.failures desc, t.id desc
 $$;

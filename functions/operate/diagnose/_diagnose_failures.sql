@@ -26,12 +26,12 @@ declare
 	v_permanent bigint[];
 	v_successes bigint[];
 	v_each_side bigint;
+	v_types pgqueue._failing_type[];
 begin
 	select array_agg(f.task_name), array_agg(f.task_id), array_agg(f.failures), array_agg(f.permanent), array_agg(f.successes),
 		greatest(least(1000, 2000 / nullif(count(*), 0)), 25)
 	into v_names, v_ids, v_failures, v_permanent, v_successes, v_each_side
 	from pgqueue._failing_types(p_namespace, p_now) f;
-	return query
 	with tasks as not materialized (
 		select t.id, t.name, t.status, greatest(t.started_at, t.finished_at) as at, {{ template "has failed" }} as failed,
 			pgqueue._unretried_failure(t.superseded_by, t.expired, t.backoff_until, t.attempt) as unretried
@@ -63,27 +63,9 @@ begin
 			where l.name = f.name and {{ $attempted }}
 		) l
 	)
-	select 'failures', 'WARNING'::pgqueue.severity, p_namespace,
-		format('%s of the last %s tasks of type %s failed, %s of them permanently. Most common error: %s', r.failed,
-			r.attempted, n.name, r.permanent, e.error),
-		pgqueue._bulk_command('list',
-			case when r.permanent > 0 then '{FAILED,LOST}' when n.unretried then '{RETRYING,DISCARDED}' else '{RETRYING}' end,
-			n.name, p_namespace)
-		|| ' lists ' || case r.permanent
-			when 0 then case when n.unretried then
-				'the waiting, superseded and expired tasks and their last errors. '
-				'Fix the cause; the waiting ones are retried automatically.'
-				else 'the waiting tasks and their last errors. Fix the cause; they are retried automatically.' end
-			else format('the permanently failed tasks. Fix the cause, then take two steps. '
-				'If you reuse a key for different work, such as tenant:7 for each day''s report, '
-				'do not skip duplicates in the first, and leave out the second. '
-				'First, retry the tasks: %s. Second, discard the duplicates: %s.',
-				pgqueue._bulk_command('retry', '{FAILED,LOST}', n.name, p_namespace),
-				pgqueue._bulk_command('discard duplicates', '{FAILED,LOST}', n.name, p_namespace))
-		end
-		|| format(' To hold the type back meanwhile: `select pgqueue.pause_tasks(task_name => %L, namespace => %L)`.',
-			n.name, p_namespace)
-		|| case when pgqueue._suggests_outage(e.error) then '' else ' If payloads are wrong, correct them with edit_task.' end
+	select array_agg(row(n.name, r.failed, r.attempted, r.permanent, n.unretried, e.error, null)::pgqueue._failing_type
+		order by r.failed desc, n.name)
+	into v_types
 	from (
 		select t.name, count(*) as attempted, count(*) filter (where t.failed) as failed, count(*) filter (where t.permanent) as permanent,
 			bool_or(t.unretried) as unretried, date_bin('1 minute', min(t.at), 'epoch') as since, count(*) over () as failing_types,
@@ -150,7 +132,7 @@ begin
 		group by left(a.error, 60)
 		order by count(*) desc, 1
 		limit 1
-	) e on true
-	order by r.failed desc, n.name;
+	) e on true;
+	return query select f.* from pgqueue._failure_findings(p_namespace, v_types) f;
 end
 $$;

@@ -11,8 +11,9 @@ select distinct on (s.task_name) 'stuck_handlers', 'WARNING'::pgqueue.severity, 
 		pgqueue._format_duration(p_now - s.since), s.cause)
 		|| coalesce(' Stuck handlers of this type: ' || nullif(count(*) over (partition by s.task_name), 1) || '.', ''),
 	format('Check the worker''s log for the stack. Restart the worker, or discard the task and free its keys while the handler keeps '
-		'running: '
-		'`select pgqueue.cancel(%L, %L, force => true)`.', s.task_id, p_namespace)
+		'running: `%s`.', a.cancel ->> 'statement'),
+	jsonb_build_array(a.cancel)
 from pgqueue._stuck_handlers(p_namespace, p_now, p_thorough) s
+cross join lateral pgqueue._action(p_namespace, 'cancel', jsonb_build_object('task_id', s.task_id, 'options', array['force'])) a (cancel)
 order by s.task_name, s.since, s.task_id
 $$;

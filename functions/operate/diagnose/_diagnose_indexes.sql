@@ -2,7 +2,7 @@
 -- indexes are invalid too. It is recognized by its lock on the table, because the progress views hide the tables of other roles' commands.
 -- Vacuum and analyze take the same lock, and are told apart by their process. A standby does not see these locks.
 create or replace function pgqueue._diagnose_indexes()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language plpgsql
 stable
 as $$

@@ -1,7 +1,7 @@
 -- Reports Citus nodes that are unreachable, and nodes on which PUBLIC can execute pgqueue's functions. PUBLIC gets that privilege when
 -- Citus copies the functions to a new node, and keeps it until pgqueue.distribute() is called again.
 create or replace function pgqueue._diagnose_nodes()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language plpgsql
 stable
 as $$
@@ -24,10 +24,10 @@ begin
 			when v_reachable then row('privileges', 'WARNING', null,
 				format('Every role (PUBLIC) has EXECUTE on %s functions on Citus node %s. Calls without a grant are still rejected.',
 					v_result, v_node),
-				'`select pgqueue.distribute()` on the coordinator, after adding a node.')::pgqueue.finding
+				'`select pgqueue.distribute()` on the coordinator, after adding a node.')::pgqueue._database_finding
 			else row('server', 'CRITICAL', null, format('Citus node %s does not answer: %s.', v_node, v_result),
 				'Restart or fail over the node. Until then its namespaces are unavailable, '
-				'and the others can be checked only one at a time.')::pgqueue.finding
+				'and the others can be checked only one at a time.')::pgqueue._database_finding
 		end;
 	end loop;
 end

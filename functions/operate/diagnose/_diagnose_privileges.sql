@@ -8,7 +8,7 @@
 -- An upgrade may keep an old definition of a function under the name _retired_<name>_<number>. Such a function is treated like the function
 -- <name>.
 create or replace function pgqueue._diagnose_privileges()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

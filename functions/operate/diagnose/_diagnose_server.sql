@@ -1,7 +1,7 @@
 -- Reports server-wide problems: a standby, a read-only database, an incomplete restore, a filling notification queue, and missing access
 -- to session statistics.
 create or replace function pgqueue._diagnose_server()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

@@ -1,6 +1,6 @@
 -- Reports settings that turn off autovacuum, turn off statistics that autovacuum or pgqueue.diagnose needs, or break a client.
 create or replace function pgqueue._diagnose_settings()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

@@ -2,7 +2,7 @@
 -- standby can do so if it uses hot_standby_feedback, with or without a replication slot. If the start time of a snapshot is unknown, the
 -- snapshot is reported once it is a million transactions old.
 create or replace function pgqueue._diagnose_snapshots(p_now timestamptz)
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

@@ -19,8 +19,8 @@ begin
 	if v_stale >= 9000 then
 		return next row('stale_locks', 'WARNING', p_namespace,
 			format('Of %s sampled active keys, %s belong to finished or deleted tasks.', v_seen, v_stale),
-			'`select pgqueue.release_stale(1000000)`. Workers do this automatically. Without them, schedule pgqueue.maintain(), '
-			'for example with pg_cron.')::pgqueue.finding;
+			format('`select pgqueue.release_stale(1000000, %L)`. Workers do this automatically. '
+				'Without them, schedule pgqueue.maintain(), for example with pg_cron.', p_namespace), null)::pgqueue.finding;
 	end if;
 end
 $$;

@@ -18,11 +18,13 @@ begin
 	select 'stuck_tasks', f.severity::pgqueue.severity, p_namespace, format('Task %s cannot start: %s.', f.task_id, f.details),
 		coalesce(f.remedy,
 			format('`select pgqueue.discard(%1$L, %2$L), pgqueue.retry(%1$L, %2$L)` evaluates it again. Please report this as a bug.',
-				f.task_id, p_namespace))
+				f.task_id, p_namespace)),
+		jsonb_build_array(coalesce(f.action, pgqueue._action(p_namespace, 'show', jsonb_build_object('task_id', f.task_id))))
 	from (
 		(select 'CRITICAL', c.task_id, c.details,
-			format('Break the cycle by discarding one task: `select pgqueue.discard(%L, %L)`.', c.task_id, p_namespace)
+			format('Break the cycle by discarding one task: `%s`.', a.discard ->> 'statement'), a.discard
 		from pgqueue._wait_cycles(p_namespace, 10000) c
+		cross join lateral pgqueue._action(p_namespace, 'discard', jsonb_build_object('task_id', c.task_id)) a (discard)
 		limit 3)
 		union all
 		(select 'CRITICAL', s.task_id, s.details || case when not s.overdue then ', but it was not released'
@@ -32,13 +34,15 @@ begin
 				then 'Commit or terminate the open transaction that called wake_step or maintain; see pg_stat_activity.'
 				when s.overdue then
 					format('`select pgqueue.wake_step(%L)`. Workers call it automatically; without them, schedule it or maintain.',
-					p_namespace) end
+					p_namespace) end,
+			null
 		from pgqueue._stuck_tasks(p_namespace, p_now, 10000) s
 		limit 3)
 		union all
-		(select 'CRITICAL', o.task_id, format('it waits for resource key %s, which has been free since %s', o.key, o.free_since), null
+		(select 'CRITICAL', o.task_id, format('it waits for resource key %s, which has been free since %s', o.key, o.free_since),
+			null, null
 		from pgqueue._missed_wakeups(p_namespace, p_now, 1000) o
 		limit 3)
-	) f (severity, task_id, details, remedy);
+	) f (severity, task_id, details, remedy, action);
 end
 $$;

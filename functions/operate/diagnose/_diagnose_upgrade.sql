@@ -1,7 +1,7 @@
 -- Reports an upgrade that has stopped partway, from the functions that each phase leaves (see sql/README.md). One that is still running is
 -- no problem. A standby cannot tell the two apart, nor can an owner from whom the locks are hidden.
 create or replace function pgqueue._diagnose_upgrade()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language plpgsql
 stable
 as $$
@@ -27,7 +27,7 @@ begin
 	if v_migrator is not null then
 		v_blockers := nullif(array_to_string(pg_blocking_pids(v_migrator), ', '), '');
 		return next row('upgrade', 'OK', null, concat('Process ', v_migrator, ' is migrating the schema.',
-			' It waits for process ' || v_blockers || '.', ' Remaining steps: ' || v_steps || '.'), null)::pgqueue.finding;
+			' It waits for process ' || v_blockers || '.', ' Remaining steps: ' || v_steps || '.'), null)::pgqueue._database_finding;
 		return;
 	end if;
 	return query

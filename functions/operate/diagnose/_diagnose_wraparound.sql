@@ -8,7 +8,7 @@
 -- has therefore not been vacuumed since it passed 75%. Shared catalogs are left out of the second check, because they are small and only a
 -- superuser can vacuum them.
 create or replace function pgqueue._diagnose_wraparound()
-returns setof pgqueue.finding
+returns setof pgqueue._database_finding
 language sql
 stable
 parallel safe

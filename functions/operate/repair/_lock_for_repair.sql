@@ -25,6 +25,7 @@ begin
 			perform pgqueue._raise_invalid_state(p_namespace, p_what, p_task_id, p_allowed);
 		end if;
 	end loop;
+	perform pgqueue._check_match(p_namespace, array[p_task_id]);
 	-- Write a new row version. PostgreSQL then refuses to let a REPEATABLE READ or SERIALIZABLE transaction with an older snapshot lock the
 	-- row. So a transaction that cannot see the caller's changes, such as a deleted step, cannot claim the task.
 	--

@@ -39,6 +39,8 @@ declare
 	v_settled uuid[];
 	v_id uuid;
 	v_changed uuid[];
+	v_rows tid[];
+	v_waits text[];
 	v_statuses pgqueue.task_status[];
 	v_queues text[];
 	v_dues timestamptz[];
@@ -75,26 +77,26 @@ begin
 		perform pgqueue._reopen(v_namespace, v_id, '{FAILED,LOST,DISCARDED}');
 	end loop;
 
-	with locked as materialized (
-		select l.row_id, l.waits_for
-		from unnest(v_ids) i (id)
-		cross join lateral (
-			-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. There are two reasons. Only due
-			-- tasks are allowed to wait for a key, and this change might postpone the task. Also, the key's wait lists (see the type
-			-- _wait_list) would not cover a task whose queue, priority or start time has changed.
-			select o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
-			from pgqueue.task_live o
-			where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}
-			limit 1
-			for no key update skip locked
-		) l
-	), changed as (
+	select array_agg(l.id), array_agg(l.row_id), array_agg(l.waits_for) into v_changed, v_rows, v_waits
+	from unnest(v_ids) i (id)
+	cross join lateral (
+		-- If the task is waiting for a resource key, unblock it; the next claim checks the key again. There are two reasons. Only due
+		-- tasks are allowed to wait for a key, and this change might postpone the task. Also, the key's wait lists (see the type
+		-- _wait_list) would not cover a task whose queue, priority or start time has changed.
+		select o.id, o.ctid as row_id, case when not pgqueue._is_wait(o.waits_for, 'key') then o.waits_for end as waits_for
+		from pgqueue.task_live o
+		where o.namespace = v_namespace and o.id = i.id and (o.status = 'READY' or o.counted) and {{ $lockable }}
+		limit 1
+		for no key update skip locked
+	) l;
+	perform pgqueue._check_match(v_namespace, v_changed);
+	with changed as (
 		update pgqueue.task_live t
 		set queue = coalesce(change_tasks.queue, t.queue), priority = coalesce(change_tasks.priority, t.priority),
 			max_attempts = coalesce(change_tasks.max_attempts, t.max_attempts), run_after = coalesce(v_due, t.run_after),
 			lane = case when v_due is null then t.lane else pgqueue._lane(t.fairness_key, v_due <= v_now) end,
 			waits_for = l.waits_for, claimable = pgqueue._claimable(t.status, l.waits_for), requeued_at = v_now
-		from locked l
+		from unnest(v_rows, v_waits) l (row_id, waits_for)
 		where t.namespace = v_namespace and t.ctid = l.row_id
 		returning t.id, t.status, t.queue, t.run_after, t.claimable
 	), woken as (

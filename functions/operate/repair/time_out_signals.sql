@@ -34,6 +34,7 @@ begin
 			limit 1
 			for no key update skip locked
 		) l);
+	perform pgqueue._check_match(v_namespace, v_locked);
 	-- Set the deadline of each waiting step to now, but do not mark the step TIMED_OUT. The timeout is recorded when the handler next runs,
 	-- as it is when a deadline passes normally. If another transaction commits the signal before then, the handler still receives it.
 	with ended as (

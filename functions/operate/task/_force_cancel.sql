@@ -24,6 +24,9 @@ begin
 			detail = jsonb_build_object('task_id', p_task_id)::text,
 			hint = 'Its handler may have called guard. Restart the worker, or end that session with pg_terminate_backend.';
 	end;
+	if v_task.status in ('READY', 'RUNNING') then
+		perform pgqueue._check_match(p_namespace, array[p_task_id]); -- before the attempt below becomes the task's last error
+	end if;
 	if v_task.status = 'RUNNING' then
 		select l.worker into v_worker from pgqueue.lease l where l.namespace = p_namespace and l.id = v_task.lease_id;
 		insert into pgqueue.attempt (namespace, task_id, lease_number, attempt, outcome, worker, started_at, finished_at, error, error_type)

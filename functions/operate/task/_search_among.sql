@@ -1,5 +1,5 @@
 -- Returns the only tasks that can match these filters of find_tasks, or null if neither p_among nor p_workflow is given.
-create or replace function pgqueue._search_among(p_namespace text, p_among uuid[], p_workflow uuid, p_failure_tasks boolean)
+create or replace function pgqueue._search_among(p_namespace text, p_among uuid[], p_workflow uuid)
 returns uuid[]
 language plpgsql
 stable
@@ -11,7 +11,7 @@ begin
 		raise exception using errcode = '22023', message = 'among must have at most 10000 IDs';
 	end if;
 	if p_workflow is not null then
-		v_ids := coalesce(pgqueue._workflow_tasks(p_namespace, p_workflow, p_failure_tasks is not false), '{}');
+		v_ids := coalesce(pgqueue._reachable_tasks(p_namespace, array[p_workflow], null, 'WORKFLOW', null), '{}');
 	end if;
 	if p_among is not null then
 		v_ids := array(select unnest(p_among) intersect select unnest(coalesce(v_ids, p_among)));

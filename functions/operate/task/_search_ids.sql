@@ -13,12 +13,16 @@ as $$
 declare
 	v_step constant integer := {{ template "search step" }};
 begin
-	if 'HALTING' = any (p_statuses) then
+	if 'HALTING' = any (p_statuses) and p_among is not null then
+		halting := array(
+			select i.id from unnest(p_among) i (id) cross join lateral {{ template "entry of" "i.id" }} e where e.halts and e.has_turn);
+	elsif 'HALTING' = any (p_statuses) then
 		halting := pgqueue._halting_tasks(p_namespace, v_step, p_from, p_before);
 	end if;
 	if p_among is not null then
 		live := array(select i from unnest(p_among) i where i < p_before);
 		history := live;
+		return;
 	elsif p_statuses = '{HALTING}' then
 		live := halting;
 		history := halting;

@@ -23,6 +23,9 @@ begin
 	from pgqueue.task_live t
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')
 	for no key update;
+	if found and cancel.force is not true then
+		perform pgqueue._check_match(v_namespace, array[cancel.task_id]);
+	end if;
 	update pgqueue.task_live t
 	set cancel_requested_at = coalesce(t.cancel_requested_at, v_now)
 	where t.namespace = v_namespace and t.id = cancel.task_id and t.status in ('READY', 'RUNNING')

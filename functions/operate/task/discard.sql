@@ -17,6 +17,7 @@ begin
 	if not pgqueue._reopen(v_namespace, discard.task_id, v_statuses) then
 		perform pgqueue._raise_invalid_state(v_namespace, 'discard', discard.task_id, 'READY, FAILED or LOST');
 	end if;
+	perform pgqueue._check_match(v_namespace, array[discard.task_id]);
 	perform pgqueue._notify(v_namespace, q)
 	from pgqueue._end_tasks(v_namespace, array[discard.task_id], '{DISCARDED}', v_now) e, pgqueue._on_ended(v_namespace, e.ended) q;
 	perform pgqueue._audit(v_namespace, 'discard', null, array[discard.task_id]);

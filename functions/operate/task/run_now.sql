@@ -19,7 +19,7 @@ declare
 	v_spread interval := coalesce(run_now.spread, interval '0');
 	v_delay interval := coalesce(run_now.delay, interval '0');
 	v_ids constant uuid[] := pgqueue._check_repair_ids(run_now.task_ids);
-	v_before constant bigint := coalesce(run_now.tasks_before, 0);
+	v_before constant bigint := coalesce(run_now.tasks_before, 0::bigint);
 	v_total constant bigint := coalesce(run_now.total_tasks, v_before + cardinality(v_ids));
 	v_error text := case
 		when v_spread not between interval '0' and interval '30 days' then format('spread is %s, it must be from 0 to 30 days', v_spread)
@@ -32,6 +32,7 @@ declare
 	v_queues text[] := array[]::text[];
 	v_queue text;
 	v_changed uuid[] := array[]::uuid[];
+	v_locked uuid[]; -- v_ids, with null for each task that is skipped
 	v_id uuid;
 	v_due timestamptz;
 	v_expires_at timestamptz;
@@ -43,19 +44,30 @@ begin
 	if v_error is not null then
 		raise exception using errcode = '22023', message = v_error;
 	end if;
+	select array_agg(l.id order by i.id) into v_locked
+	from unnest(v_ids) i (id)
+	left join lateral (
+		select o.id from pgqueue.task_live o
+		where o.namespace = v_namespace and o.id = i.id and o.status = 'READY' and pgqueue._lockable(o.xmin, o.xmax, o.tableoid, o.ctid)
+		limit 1
+		for no key update skip locked
+	) l on true;
+	perform pgqueue._check_match(v_namespace, array_remove(v_locked, null));
 	for v_index in 1 .. cardinality(v_ids) loop
 		v_id := v_ids[v_index];
 		v_due := pgqueue._add_delay(v_now, v_delay + v_spread * ((v_before + v_index - 1)::float8 / v_total));
-		select t.status, t.run_after, pgqueue._blocked_by(t.claimable, t.waits_for), t.queue,
-			t.suspended_in = t.lease_number, t.expires_at, pgqueue._is_wait(t.waits_for, 'key')
-		into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at, v_in_line
-		from pgqueue.task_live t
-		where t.namespace = v_namespace and t.id = v_id and t.status = 'READY' and pgqueue._lockable(t.xmin, t.xmax, t.tableoid, t.ctid)
-		for no key update skip locked;
-		v_signal := case when v_suspended then (
-			select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w
-			having bool_and(w.kind <> 'SLEEP' and not w.decided)) end;
-		if not found then
+		if v_locked[v_index] is not null then
+			select t.status, t.run_after, pgqueue._blocked_by(t.claimable, t.waits_for), t.queue,
+				t.suspended_in = t.lease_number, t.expires_at, pgqueue._is_wait(t.waits_for, 'key')
+			into v_result.status, v_result.run_after, v_result.waits_for, v_queue, v_suspended, v_expires_at, v_in_line
+			from pgqueue.task_live t
+			where t.namespace = v_namespace and t.id = v_id;
+			v_signal := case when v_suspended then (
+				select min(pgqueue._step_wait(w.kind, w.name)) from pgqueue._open_waits(v_namespace, v_id) w
+				having bool_and(w.kind <> 'SLEEP' and not w.decided)) end;
+		end if;
+		if v_locked[v_index] is null then
+			v_result := null;
 			select t.status, t.queue into v_result.status, v_queue from pgqueue.task t where t.namespace = v_namespace and t.id = v_id;
 		elsif v_signal is not null then
 			v_result.waits_for := case when v_result.run_after > v_now then v_signal else v_result.waits_for end;

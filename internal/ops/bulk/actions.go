@@ -121,7 +121,7 @@ func runNowResult(r pgqueue.RunNowResult) Result {
 // Discard marks tasks DISCARDED. It also accepts a task that is already DISCARDED but halts its sequence, so that the sequence continues.
 func Discard() Action {
 	from := statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost)
-	return Action{From: from, Default: from, effect: ends, plan: func(ctx context.Context, p *Plan) error {
+	return Action{From: from, Default: from, effect: ends, plan: func(_ context.Context, p *Plan) error {
 		p.refusal = func(ctx context.Context, t pgqueue.TaskSummary) (string, error) {
 			if t.Status == pgqueue.Discarded {
 				if sequence, err := p.client.ExplainSequence(ctx, t.ID); err != nil || sequence != nil && sequence.Halts {
@@ -133,7 +133,7 @@ func Discard() Action {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			return Result{Status: pgqueue.Discarded}, p.client.Discard(ctx, id)
 		})
-		return p.countFailureTasks(ctx)
+		return nil
 	}}
 }
 
@@ -141,7 +141,7 @@ func Discard() Action {
 // handlers.
 func Cancel(force bool) Action {
 	from := statuses(pgqueue.Ready, pgqueue.Running)
-	return Action{From: from, Default: from, effect: ends, plan: func(ctx context.Context, p *Plan) error {
+	return Action{From: from, Default: from, effect: ends, plan: func(_ context.Context, p *Plan) error {
 		p.cancels = true
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			if force {
@@ -150,13 +150,8 @@ func Cancel(force bool) Action {
 			status, err := p.client.Cancel(ctx, id)
 			return Result{Status: status}, err
 		})
-		return p.countFailureTasks(ctx)
+		return nil
 	}}
-}
-
-func (p *Plan) countFailureTasks(ctx context.Context) (err error) {
-	p.Warnings.FailureTasks, err = retry.CountFailureTasks(ctx, p.client, p.ids)
-	return err
 }
 
 // Change sets the queue, priority, start time or attempt limit of tasks.

@@ -18,6 +18,8 @@ const interruptGrace = 10 * time.Second
 type Options struct {
 	// Selection describes, for the audit log, the filter that selected the tasks. It is empty if the operator gave task IDs instead.
 	Selection string
+	// Filter, if set, is that filter. The transaction that would change a task skips it if it has ceased to match.
+	Filter *pgqueue.TaskFilter
 	// Concurrency limits the concurrent database calls. If it is 0 or 1, the tasks are processed one call at a time, in order.
 	Concurrency int
 	// OnResult, if set, is called once for each task, and never concurrently. An error stops the action.
@@ -42,6 +44,9 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	}
 	calls, cancel := context.WithCancel(pgqueue.WithBulkAction(context.WithoutCancel(ctx), o.Selection))
 	defer cancel()
+	if o.Filter != nil {
+		calls = pgqueue.WithRequiredMatch(calls, *o.Filter)
+	}
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(interruptGrace, cancel) })()
 	if p.ordered {
 		o.Concurrency = 1
@@ -136,7 +141,7 @@ func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 		case err == nil:
 			result.ID = ids[0]
 			return []Result{result}, nil
-		case IsRejection(err):
+		case IsRejection(err) && unmatched(err) == nil:
 			return []Result{rejectedResult(ids[0], err)}, nil
 		}
 		return nil, err

@@ -33,8 +33,6 @@ type PayloadChange struct {
 	Losing int
 	// Encoded counts the tasks whose payloads the client cannot read.
 	Encoded int
-	// Replaces means that the merge patch is not an object, so it becomes the whole payload of every task.
-	Replaces bool
 
 	lost        map[string]int
 	moreLost    bool
@@ -65,21 +63,13 @@ func (a Action) editBytes() int {
 	return len(a.edit.Payload) + len(a.edit.Patch) + len(a.edit.MergePatch)
 }
 
-// UnreadPayloadChange returns the part of [Action.PayloadChange] that does not depend on the tasks.
-func (a Action) UnreadPayloadChange() *PayloadChange {
-	if !a.EditsPayloads() {
-		return nil
-	}
-	return &PayloadChange{Replaces: jsonedit.Replaces(a.edit.MergePatch), lost: map[string]int{}}
-}
-
 // PayloadChange applies the action's edit, in memory, to every task whose status it accepts. It returns nil unless [Action.EditsPayloads].
 // With an error, it returns what it has found so far.
 func (a Action) PayloadChange(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (*PayloadChange, error) {
-	change := a.UnreadPayloadChange()
-	if change == nil {
+	if !a.EditsPayloads() {
 		return nil, nil
 	}
+	change := &PayloadChange{lost: map[string]int{}}
 	var accepted []pgqueue.TaskID
 	err := Summaries(ctx, c, ids, func(tasks []pgqueue.TaskSummary) error {
 		for _, t := range tasks {

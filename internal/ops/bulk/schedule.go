@@ -94,11 +94,11 @@ func (r *run) cycle(ctx, calls context.Context, ids []pgqueue.TaskID) {
 		r.report(result)
 	}
 	if p := r.plan; p.ending != nil && len(changed) == 0 && !p.ending.Spares(ids[0]) && !r.stopped(ctx) {
-		var ended []pgqueue.TaskID
-		ended, r.err = p.client.DiscardMany(calls, ids, p.cancels)
-		for _, id := range ended {
-			done[id] = true
-			r.report(Result{ID: id, Status: pgqueue.Discarded})
+		var results []Result
+		results, r.err = doMatching(calls, ids, p.endTogether)
+		for _, result := range results {
+			done[result.ID] = true
+			r.report(result)
 		}
 	}
 	for _, id := range ids {
@@ -106,6 +106,15 @@ func (r *run) cycle(ctx, calls context.Context, ids []pgqueue.TaskID) {
 			r.pass(ctx, calls, []pgqueue.TaskID{id}, false)
 		}
 	}
+}
+
+// endTogether discards those of the tasks that are READY in one transaction, and returns a result for each of those.
+func (p *Plan) endTogether(ctx context.Context, ids []pgqueue.TaskID) (results []Result, _ error) {
+	ended, err := p.client.DiscardMany(ctx, ids, p.cancels)
+	for _, id := range ended {
+		results = append(results, Result{ID: id, Status: pgqueue.Discarded})
+	}
+	return results, err
 }
 
 // spare reports a task as skipped, and returns true, if handling it could start a selected task that the action has failed to end or change.

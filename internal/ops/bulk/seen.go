@@ -58,6 +58,6 @@ func (p *Plan) doSeen(ctx context.Context, ids []pgqueue.TaskID) ([]Result, erro
 	if err != nil || len(ids) == 0 {
 		return rejected, err
 	}
-	results, err := p.do(ctx, ids)
+	results, err := doMatching(ctx, ids, p.do)
 	return append(rejected, results...), err
 }

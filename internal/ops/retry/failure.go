@@ -40,15 +40,3 @@ func (p *Plan) checkFailureTasks(ctx context.Context, ids []pgqueue.TaskID) erro
 	}
 	return err
 }
-
-// CountFailureTasks returns how many of the tasks in ids are failure tasks, which are enqueued to handle the permanent failure of another
-// task (see docs/guide/failures.md). A failure task is not counted if that other task has since been retried.
-func CountFailureTasks(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID) (n int, err error) {
-	links, err := c.FailureLinks(ctx, ids)
-	for _, link := range links {
-		if link.FailedTaskID != nil && !link.Outdated {
-			n++
-		}
-	}
-	return n, err
-}

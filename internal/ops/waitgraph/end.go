@@ -111,12 +111,7 @@ type simulation struct {
 }
 
 // AfterEnding predicts the effects of discarding these tasks in the order of [Graph.Ending].
-func (g *Graph) AfterEnding(tasks []*Node) Aftermath { return g.after(tasks, false) }
-
-// AfterReplacing is like AfterEnding, for tasks whose copies take their places in sequences, but not in groups.
-func (g *Graph) AfterReplacing(tasks []*Node) Aftermath { return g.after(tasks, true) }
-
-func (g *Graph) after(tasks []*Node, keepPlaces bool) Aftermath {
+func (g *Graph) AfterEnding(tasks []*Node) Aftermath {
 	s := simulation{pending: map[wait]int{}, over: map[wait]bool{}, ended: map[*Node]bool{}, halts: map[*Node]bool{}}
 	for _, n := range g.nodes {
 		for _, e := range n.awaits {
@@ -126,7 +121,7 @@ func (g *Graph) after(tasks []*Node, keepPlaces bool) Aftermath {
 		}
 	}
 	for _, n := range tasks {
-		s.ended[n], s.halts[n] = true, keepPlaces
+		s.ended[n] = true
 	}
 	for _, n := range tasks {
 		s.end(n)

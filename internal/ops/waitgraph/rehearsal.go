@@ -102,7 +102,8 @@ func (r *Rehearsal) Retry(id pgqueue.TaskID, ignoreMembers bool, peers []pgqueue
 	return r.finish(solved)
 }
 
-// Replace plays the replacement of a task by a copy with this sequence key, and returns false if a sequence refuses it.
+// Replace plays the replacement of a task by a copy with this sequence key, and returns false if a sequence refuses it. joinGroups is false
+// for a task that has succeeded or has been replaced before.
 func (r *Rehearsal) Replace(id pgqueue.TaskID, sequenceKey *string, joinGroups bool) bool {
 	n := r.node(id)
 	if n == nil {
@@ -110,9 +111,6 @@ func (r *Rehearsal) Replace(id pgqueue.TaskID, sequenceKey *string, joinGroups b
 	}
 	t := r.tasks[n]
 	follows := t.follows && t.pending
-	if t.pending && !joinGroups {
-		r.end(n, true)
-	}
 	if t.line != nil && (sequenceKey == nil || t.line != r.lines[*sequenceKey]) {
 		set(r, &t.line.reordered, true)
 		r.leave(n)

@@ -20,6 +20,7 @@ from .labels import state
 # The timeout keeps a request from waiting for a running task's transaction.
 CONTEXT = """select to_json(set_config('lock_timeout', '2s', true))::text as result
     from pgqueue.set_audit_context(%s::text, nullif(%s::text, ''), %s::uuid)"""
+MATCH = "select to_json(true)::text as result from pgqueue.require_match(%s::text[], queue => %s::text)"
 GIVEN = "with g (ids, namespace) as (select %s::text[]::uuid[], %s::text) "
 STATES = f"""{GIVEN} select w.*, f.failure_task_status, f.failure_task_started, f.failed_task_id, f.outdated
     from (select w.* from g, pgqueue.list_wait_states(g.ids, g.namespace) w) w
@@ -52,6 +53,13 @@ class Outcome(NamedTuple):
     task_id: str
     done: bool
     remark: str
+
+
+class Match(NamedTuple):
+    """What the tasks were searched for."""
+
+    statuses: list[str] | None = None
+    queue: str | None = None
 
 
 class Action:
@@ -101,10 +109,13 @@ class Action:
         """Identifies the present arguments of each accepted task, and each kind of risk that it has."""
         return [mark for row in self._read(HASHES, self.accepted) for mark in self._fingerprints(row)]
 
-    def perform(self, actor: str, reason: str, confirmed: Container[str] | None = None) -> Iterator[Outcome]:
+    def perform(
+        self, actor: str, reason: str, confirmed: Container[str] | None = None, match: Match | None = None
+    ) -> Iterator[Outcome]:
         """Changes each task in its own transaction, in a safe order. They share one entry in the audit log.
 
-        With the fingerprints of a preview in confirmed, it refuses the tasks that have changed since.
+        With the fingerprints of a preview in confirmed, it refuses the tasks that have changed since. With match, it
+        refuses those that have ceased to match.
         """
         actor, bulk_id = actor.encode()[:MAX_ACTOR_BYTES].decode(errors="ignore"), str(uuid4())
         warnings = self.warnings  # as they are before the first change
@@ -112,6 +123,8 @@ class Action:
             try:
                 with access(self._backend, "grant_admin"):
                     fetch(self._backend.connection, CONTEXT, (actor, as_text("the reason", reason), bulk_id))
+                    if match is not None:
+                        fetch(self._backend.connection, MATCH, (match.statuses, match.queue))
                     if confirmed is not None and task_id in warnings:
                         self._check_unchanged(task_id, confirmed)
                     outcome = Outcome(task_id, True, self._change(task_id))

@@ -9,7 +9,8 @@ STATUSES = "READY", "SCHEDULED", "RETRYING", "BLOCKED", "RUNNING", "SUCCESSFUL",
 COUNT_LIMIT = 5000  # of pending tasks, which queue_stats must read
 
 FIND = """select * from pgqueue.find_tasks(statuses => %s::text[], task_name => %s::text, queue => %s::text,
-    before => %s::uuid, max_tasks => %s::integer, time_limit => %s::interval, namespace => %s::text)"""
+    before => %s::uuid, max_tasks => %s::integer, time_limit => %s::interval, failure_tasks => %s::boolean,
+    namespace => %s::text)"""
 # The planner expects 1,000 rows from each call. Without "limit 1", it would spend up to 200 ms on JIT compilation.
 SUMMARIES = """with g (ids, namespace) as (select %s::text[]::uuid[], %s::text)
     select s.*, s.run_after > clock_timestamp() as deferred, w.started, a.error_type, d.*,
@@ -67,9 +68,10 @@ class Inspector:
         queue: str | None = None,
         before: str | None = None,
         seconds: float,
+        failure_tasks: bool = True,
     ) -> tuple[list[str], str | None]:
         """Returns IDs, newest first, and where to continue if the search has stopped at limit or after seconds."""
-        [page] = self._select(FIND, statuses, name, queue, before, limit, interval(seconds))
+        [page] = self._select(FIND, statuses, name, queue, before, limit, interval(seconds), failure_tasks)
         return page["task_ids"], page["next_id"]
 
     def summaries(self, task_ids: list[str]) -> list[Row]:

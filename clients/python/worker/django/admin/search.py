@@ -6,6 +6,7 @@ from django.contrib.admin.helpers import ACTION_CHECKBOX_NAME
 from django.http import HttpRequest
 
 from ..access import Refused, parse_id
+from ..actions import Match
 from ..backend import task_paths
 from ..inspection import STATUSES, Inspector
 from .base import Filter, Page, backend_of, dotted
@@ -58,19 +59,31 @@ def find_page(request: HttpRequest, size: int) -> Page:
     return page
 
 
-def search(request: HttpRequest, limit: int, seconds: float, before: str | None = None) -> tuple[list[str], str | None]:
-    """Applies the list's filters; see Inspector.find."""
+def search(
+    request: HttpRequest, limit: int, seconds: float, before: str | None = None, *, to_end: bool = False
+) -> tuple[list[str], str | None]:
+    """Applies the list's filters; see Inspector.find. A search for tasks to_end finds failure tasks only by name."""
     text, get = request.GET.get("q", "").strip(), request.GET.get
     if task_id := parse_id(text):
         return [task_id], None
+    name, match = text or get("name") or None, required_match(request)
     return Inspector(backend_of(request)).find(
-        [get("status")] if get("status") else None,
-        name=text or get("name") or None,
-        queue=get("queue") or None,
+        match.statuses,
+        name=name,
+        queue=match.queue,
+        failure_tasks=not to_end or name is not None,
         before=before,
         limit=limit,
         seconds=seconds,
     )
+
+
+def required_match(request: HttpRequest) -> Match:
+    """The list's filters that a task can cease to match. A search for an ID ignores them."""
+    get = request.GET.get
+    if parse_id(get("q", "")):
+        return Match()
+    return Match([get("status")] if get("status") else None, get("queue") or None)
 
 
 def posted_ids(request: HttpRequest, field: str) -> list[str]:
@@ -78,10 +91,10 @@ def posted_ids(request: HttpRequest, field: str) -> list[str]:
     return list(filter(None, map(parse_id, " ".join(request.POST.getlist(field)).split())))
 
 
-def selection(request: HttpRequest) -> list[str]:
+def selection(request: HttpRequest, *, to_end: bool) -> list[str]:
     if request.POST.get("select_across") != "1":
         return posted_ids(request, ACTION_CHECKBOX_NAME)
-    ids, rest = search(request, MAX_MATCHES, SEARCH_SECONDS)
+    ids, rest = search(request, MAX_MATCHES, SEARCH_SECONDS, to_end=to_end)
     if rest:
         raise Refused("Too many tasks match by now to select them all. Narrow the filter, or use a command.")
     return ids

@@ -22,7 +22,7 @@ from ..graph import UNSUCCESSFUL
 from ..inspection import Inspector
 from ..models import Entry
 from .base import BackendFilter, EntryAdmin, Page, backend_of, distinct_backends, moment
-from .search import NameFilter, QueueFilter, StatusFilter, find_page, posted_ids, selection
+from .search import NameFilter, QueueFilter, StatusFilter, find_page, posted_ids, required_match, selection
 
 SHOWN_CHARACTERS = 100  # of arguments and errors in a list
 VALUES = {"payload": "Arguments", "result": "Result", "progress": "Progress"}
@@ -53,7 +53,8 @@ OFFERS = (
         Cancel,
         "Cancel",
         "Waiting and failed tasks are discarded, and running ones are told to stop. "
-        "A synchronous task that keeps running makes its worker shut down, which can interrupt other tasks.",
+        "A synchronous task that keeps running makes its worker shut down, which can interrupt other tasks. "
+        "Selecting all matches leaves out failure tasks and their children, unless you filter by their name.",
     ),
 )
 
@@ -155,13 +156,14 @@ class TaskAdmin(EntryAdmin):
         }
 
     def act(self, request: HttpRequest, offer: Offer) -> HttpResponse:
-        action = offer.action(backend_of(request), ids := selection(request), posted_ids(request, "left_out"))
+        ids = selection(request, to_end=offer.action is Cancel)
+        action = offer.action(backend_of(request), ids, posted_ids(request, "left_out"))
         back = self.task_url("change", ids[0]) if ids and "from_task" in request.POST else request.get_full_path()
         if "confirmed" not in request.POST:
             return self._confirm(request, offer, action, back)
         user, reason = str(request.user.get_username()), request.POST.get("reason", "")
         confirmed = set(request.POST["fingerprints"].split()) if "fingerprints" in request.POST else None
-        self._report(request, action, list(action.perform(user, reason, confirmed)))
+        self._report(request, action, list(action.perform(user, reason, confirmed, required_match(request))))
         return HttpResponseRedirect(back)
 
     def _confirm(self, request: HttpRequest, offer: Offer, action: Action, back: str) -> HttpResponse:
