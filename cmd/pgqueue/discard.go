@@ -18,9 +18,8 @@ stop a RUNNING task, use pgqueue cancel. To undo a discard, use pgqueue retry
 with the tasks' IDs, or with --status DISCARDED and a filter.
 
 The filter --duplicates selects the FAILED and LOST tasks that pgqueue retry
---skip-duplicates skips and that nothing waits for. It selects a child without a
-key only if a replacement of its parent has spawned the same type and payload.
-Do not use it if you reuse a key for different work, such as tenant:7 for each
+skips, except those that may still be needed, such as children without a key. Do
+not use it if you reuse a key for different work, such as tenant:7 for each
 day's report.
 
 A sequence continues without a discarded task. To continue one that a DISCARDED
@@ -52,7 +51,7 @@ func (s *selection) findDuplicates(
 		return nil, err
 	}
 	if kept := len(found) - len(ids); kept > 0 {
-		s.app.note("keeping " + plural(int64(kept), "matching task") + " whose work may still be needed; see pgqueue retry --skip-duplicates --dry-run")
+		s.app.note("keeping " + plural(int64(kept), "matching task") + " whose work may still be needed; see pgqueue retry --dry-run")
 	}
 	if limit > 0 && len(ids) > limit {
 		s.app.note(fmt.Sprintf("selecting the newest %d of %d duplicates", limit, len(ids)))

@@ -27,7 +27,7 @@ An edit is refused if it would change a key that the database took from the
 payload. Keys that the producer computed stay as they are. To change a key, use
 pgqueue copy.`,
 		operation{
-			name: "edit", done: "EDITED",
+			name: "edit", done: "EDITED", reruns: true,
 			flags: func(flags *pflag.FlagSet) {
 				addEditFlags(flags)
 				flags.BoolVar(&retry, "retry", false, "then retry each FAILED, LOST or HALTING task, and end the backoff of a RETRYING one")

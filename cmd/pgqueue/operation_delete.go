@@ -16,7 +16,7 @@ func (a *app) deletion(noun, example, short, long string, action func(name strin
 	var target string
 	name := "delete-" + noun
 	cmd := a.operation(short, long+"\nWithout --status, a filter selects FAILED, LOST and RETRYING tasks.", operation{
-		name: name, verb: "change", done: "CHANGED", operand: strings.ToUpper(noun),
+		name: name, verb: "change", done: "CHANGED", reruns: true, operand: strings.ToUpper(noun),
 		action: func(_ *cobra.Command, operand string) (bulk.Action, error) {
 			target = operand
 			return action(operand, retry), nil

@@ -52,18 +52,15 @@ func (s *selection) preview(ctx context.Context, plan *bulk.Plan, total int) (in
 	return v.Fit, nil
 }
 
-// printConsequences lists what the action will cause. Without a preview, it only warns of a destination that no worker serves, and of
-// the duplicates that --skip-duplicates cannot skip.
+// printConsequences lists what the action will cause. Without a preview, it only warns of a destination that no worker serves.
 func (s *selection) printConsequences(ctx context.Context, plan *bulk.Plan, preview bool) error {
 	predict := plan.Unserved
 	if preview {
 		predict = plan.Consequences
-	} else if plan.Warnings.Duplicates.Skipped {
-		predict = plan.Doubled
 	}
 	all, err := predict(ctx)
 	for i, c := range all {
-		if c.Kind == bulk.Unserved || !preview {
+		if c.Kind == bulk.Unserved {
 			s.app.note("warning: " + c.String())
 			continue
 		}

@@ -19,7 +19,7 @@ func newSignalCommand(a *app) *cobra.Command {
 	var signal pgqueue.Signal
 	var id string
 	var options bulk.SignalOptions
-	s := a.newSelection(operation{name: "signal", done: "SENT", describe: func(o *operationResult) {
+	s := a.newSelection(operation{name: "signal", reruns: true, done: "SENT", describe: func(o *operationResult) {
 		if o.Replaced {
 			o.Done = "REPLACED"
 		}

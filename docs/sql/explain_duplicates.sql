@@ -2,4 +2,4 @@ select task_id as id from pgqueue.enqueue_unique('send_mail', active_key => 'ord
 select pgqueue.discard(:'id');
 select from pgqueue.enqueue_unique('send_mail', active_key => 'order:7');
 -- example
-select holder_id is not null as held, awaited from pgqueue.explain_duplicates(array[:'id']::uuid[]);
+select verdict, reason from pgqueue.explain_duplicates(array[:'id']::uuid[]);

@@ -74,33 +74,42 @@ func TestQ56_Runbooks(t *testing.T) {
 	for name, c := range map[string]struct {
 		heading, incident, condition string
 		want                         int
-		// kept is how many tasks stay FAILED. A later retry could run any other.
+		// kept is how many tasks stay FAILED.
 		kept int
+		// uncorrected is how many further tasks are pending, which the page tells the operator to discard.
+		uncorrected int
 		// only, if set, selects the section's blocks that contain it.
 		only string
 	}{
-		"held keys":         {heading: "Handle an outage", incident: refused + mail, want: 600},
-		"three generations": {heading: "Handle an outage", incident: refused + refused + refused, want: 600},
+		"held keys":         {heading: "Handle an outage", incident: refused + mail, want: 600, kept: 600},
+		"three generations": {heading: "Handle an outage", incident: refused + refused + refused, want: 600, kept: 1200},
 		"refused and awaited duplicates": {
-			heading: "Handle an outage", want: 600, kept: 5,
+			heading: "Handle an outage", want: 600, kept: 602,
 			incident: enqueueKeys("'send_mail', queue => 'mail', active_key => n::text, sequence_key => n::text", "2") + failAll("connection refused") +
 				refused + "update pgqueue.task set expires_at = now() where active_key in ('3', '4', '5');" + mail,
 		},
 		"a dispatcher whose next run spawns other children": {
-			heading: "Handle an outage", want: 20, kept: 1, // the dispatcher is in another queue
+			heading: "Handle an outage", want: 5, kept: 21,
 			incident: dispatcher("1, 20", "fail(id, lease_number, 'connection refused')") + failAll("connection refused") +
 				dispatcher("16, 20", "complete(id, lease_number)"),
 		},
 		"bad payloads": {
 			heading: "Bad payload", incident: explicit + derived + failAll("unknown currency") + explicit +
 				enqueueKeys("'convert', "+euro+", queue => 'prices'", "10") + enqueueKeys("'convert', "+euro+" || '{\"new\": 1}', queue => 'prices'", "5"),
-			condition: " and payload ->> 'currency' = 'EUR'", want: 55,
+			condition: " and payload ->> 'currency' = 'EUR'", want: 55, kept: 30,
+		},
+		"a bad payload that the producer has corrected": {
+			heading: "Bad payload", condition: " and payload ->> 'currency' = 'EUR'", want: 20, uncorrected: 10,
+			incident: derived + failAll("unknown currency") + enqueueKeys("'convert', "+euro+" || '{\"currency\": \"EUR\"}', queue => 'prices'", "10") +
+				"select count(pgqueue.complete(id, lease_number)) from pgqueue.claim(pgqueue.open_lease('w'), '{prices}', 10);",
 		},
 		"halts": {
 			heading: "Halted sequences", want: 20,
 			incident: enqueueKeys(events+", sequence_key => 'customer:' || n", "20") + failAll("HTTP 503") + enqueueKeys(events, "10"),
 		},
-		"wrong signal": {heading: "Missing or wrong signal", only: "decode signal", incident: wrongSignal + failAll("decode signal") + orders, want: 20},
+		"wrong signal": {
+			heading: "Missing or wrong signal", only: "decode signal", incident: wrongSignal + failAll("decode signal") + orders, want: 20, kept: 20,
+		},
 	} {
 		for _, page := range []string{"docs/operate/runbook.md", "docs/operate/runbook-sql.md"} {
 			t.Run(name+"/"+page, func(t *testing.T) {
@@ -120,7 +129,7 @@ func TestQ56_Runbooks(t *testing.T) {
 					b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 					r.do(t, b)
 				}
-				if all, right := value[int](t, conn, pending), value[int](t, conn, pending+c.condition); all != c.want || right != c.want {
+				if all, right := value[int](t, conn, pending), value[int](t, conn, pending+c.condition); all != c.want+c.uncorrected || right != c.want {
 					t.Errorf("%d tasks are pending and %d of them right, want %d", all, right, c.want)
 				}
 				if kept := value[int](t, conn, failed); kept != c.kept {
@@ -155,10 +164,9 @@ func TestQ56_BadPayloadOfAChild(t *testing.T) {
 				defer r.closeTerminals()
 				conn := r.db.Conn(t)
 				execute(t, conn, incident)
-				// The operator leaves out the discard at first, and then repeats the recipe.
-				for _, omitted := range []*regexp.Regexp{regexp.MustCompile(`pgqueue discard .*|pgqueue\.discard`), regexp.MustCompile(`^$`)} {
+				for range 2 { // the operator repeats the recipe
 					for _, b := range section(t, page, "Bad payload") {
-						b.text = strings.Replace(omitted.ReplaceAllString(b.text, ""), "pgqueue copy", "pgqueue copy --yes", 1)
+						b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 						r.do(t, b)
 					}
 					const pending = countTasks + " where status = 'READY'"
@@ -203,7 +211,7 @@ func TestQ56_Remedies(t *testing.T) {
 	}
 }
 
-// Without the option, the SQL recipes retry every task, and must not discard the same ones.
+// With the option that they name, the SQL recipes retry every task, and must not discard the same ones.
 func TestQ56_RecipesWithoutSkipping(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -225,7 +233,7 @@ func TestQ56_RecipesWithoutSkipping(t *testing.T) {
 		execute(t, conn, strings.Repeat(send+failAll("connection refused, unknown currency, decode signal"), 2))
 	}
 	for name, recipe := range recipes {
-		recipe = strings.ReplaceAll(recipe, ", skip_duplicates => true", "")
+		recipe = strings.ReplaceAll(recipe, "list_retryable(f.task_ids)", "list_retryable(f.task_ids, skip_duplicates => false)")
 		retried, discarded := effect(t, conn, recipe, countTasks+" where status = 'READY'"), effect(t, conn, recipe, countTasks+" where status = 'DISCARDED'")
 		if retried < 6 || discarded > 0 {
 			t.Errorf("%s retries %d tasks and discards %d, want at least 6 and none", name, retried, discarded)

@@ -122,9 +122,9 @@ func TestX3_EveryRequestFollowsACancelledHolder(t *testing.T) {
 			failed := e.Create(t, e.Active("user:1"))
 			e.Settle(t, failed, gen.TaskStatusFailed)
 			old := cancelledHolder(t, e)
-			skipping := "select array(select pgqueue.list_retryable(array[$1::uuid], $2::text, skip_duplicates => true))"
-			if !slices.Contains(Value[[]uuid.UUID](t, e.Pool, skipping, failed, e.NS), failed) {
-				t.Error("the failed task counts as a duplicate of the cancelled one")
+			skipping := "select array(select pgqueue.list_retryable(array[$1::uuid], $2::text))"
+			if slices.Contains(Value[[]uuid.UUID](t, e.Pool, skipping, failed, e.NS), failed) {
+				t.Error("a bulk retry takes the failed task, although the cancelled one may still succeed")
 			}
 			if got := e.Retry(t, e.Pool, failed); got.KeyHolderID != nil {
 				t.Errorf("the retry returns %s", Show(got))

@@ -64,7 +64,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "bulk retry beside the holder",
-		Edits: []Edit{{"list_retryable", "d.holder_id is not null or ", ""}},
+		Edits: []Edit{{"_explain_duplicates", "case when d.holder_id is not null then", "case when false then"}},
 		Tests: "TestQ56_Model",
 	},
 	{
@@ -79,7 +79,7 @@ var repairs = []Mutation{
 	},
 	{
 		Name:  "child skipped although a parent needs it",
-		Edits: []Edit{{"_duplicate_children", "::text) over (partition by e.awaited_id)", "::text) over (partition by e.task_id)"}},
+		Edits: []Edit{{"_explain_duplicates", "having bool_and(", "having bool_or("}},
 		Tests: "TestQ56_SkipsDuplicates",
 	},
 	{
@@ -93,19 +93,26 @@ var repairs = []Mutation{
 		Tests: "TestQ56_WarnsOfAwaitedDuplicates",
 	},
 	{
-		Name:  "child discarded for another payload",
-		Edits: []Edit{{"_duplicate_children", "pgqueue._comparable(o.payload)::text", "''"}},
+		Name:  "child of a duplicate discarded",
+		Edits: []Edit{{"_explain_duplicates", "when d.keyless then 'this child", "when false then 'this child"}},
 		Tests: "TestQ56_ChildOfDuplicate",
 	},
 	{
-		Name:  "identical children discarded for one",
-		Edits: []Edit{{"_duplicate_children", "r.rank >= r.lowest", "r.rank > r.lowest"}},
-		Tests: "TestQ56_IdenticalChildren",
+		Name:  "member revives a duplicate through another task",
+		Edits: []Edit{{"_explain_duplicates", " or v_reviving ? e.task_id::text", ""}},
+		Tests: "TestQ56_SkipsDuplicates",
 	},
 	{
-		Name:  "child discarded before it is spawned again",
-		Edits: []Edit{{"_explain_duplicates", "select v_undecided || ", "select "}},
-		Tests: "TestQ56_Model",
+		Name:  "pruned successor forgotten",
+		Edits: []Edit{{"_delete_archived", "v_succeeded, true", "null, true"}},
+		Tests: "TestQ56_DeletedSuccessor",
+	},
+	{
+		Name: "older task taken for a successor",
+		Edits: []Edit{
+			{"_record_successors", "and o.requested_at <= n.requested_at", ""}, {"_record_successors", "o.task_id < n.task_id", "true"},
+		},
+		Tests: "TestQ56_DeletedSuccessor",
 	},
 	{
 		Name:  "duplicate of a discarded task discarded",

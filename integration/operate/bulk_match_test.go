@@ -56,7 +56,7 @@ func TestQ38_EveryActionChecksTheSearch(t *testing.T) {
 		action bulk.Action
 		add    func(*testing.T, repairEnv) uuid.UUID
 	}{
-		"retry":          {bulk.Retry(pgqueue.RetryOptions{}, false), failed},
+		"retry":          {bulk.Retry(pgqueue.RetryOptions{}), failed},
 		"run now":        {bulk.RunNow(0), delayed},
 		"change":         {bulk.Change(pgqueue.TaskChange{Priority: new(5)}), failed},
 		"edit":           {bulk.Edit(pgqueue.PayloadEdit{MergePatch: merge}, true), failed},
@@ -95,7 +95,7 @@ func TestQ38_SearchedStates(t *testing.T) {
 			discarded, other := q.failedWith(t, `"max_attempts": 1`), q.failedWith(t, `"max_attempts": 1`)
 			q.Discard(t, q.Pool, discarded)
 			q.ArchiveAll(t)
-			q.wantSkipped(t, bulk.Retry(pgqueue.RetryOptions{}, false), in(pgqueue.Failed), discarded, other)
+			q.wantSkipped(t, bulk.Retry(pgqueue.RetryOptions{}), in(pgqueue.Failed), discarded, other)
 		},
 		"a retried task halts no sequence": func(t *testing.T, q repairEnv) {
 			retried, other := q.failedWith(t, `"max_attempts": 1, "sequence_key": "a"`), q.failedWith(t, `"max_attempts": 1, "sequence_key": "b"`)

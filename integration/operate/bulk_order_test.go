@@ -147,7 +147,7 @@ func TestQ31_RetryKeepsOrder(t *testing.T) {
 			e.ArchiveAll(t)
 			selected := slices.Clone(ids)
 			slices.Reverse(selected)
-			applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}, false), selected, func() {})
+			applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}), selected, func() {})
 			for _, id := range ids {
 				e.Wake(t)
 				e.Complete(t, e.Pool, e.WantDue(t, id)[0])
@@ -164,7 +164,7 @@ func TestQ31_RevivedDependentKeepsOrder(t *testing.T) {
 	ids := sendItems(t, e, "", "S", "S", `S, GO_ON, "after": [1]`)
 	applyBulk(t, e, bulk.Discard(), ids[:3], func() {})
 	e.Wake(t)
-	applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}, false), ids[:3], func() {})
+	applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}), ids[:3], func() {})
 	e.Wake(t)
 	for _, task := range e.WantDue(t, ids[:2]...) {
 		e.Complete(t, e.Pool, task)

@@ -40,7 +40,7 @@ func replaceWith(options string) bulk.Action {
 func TestQ50_PreviewOfSequences(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	retry := bulk.Retry(pgqueue.RetryOptions{}, false)
+	retry := bulk.Retry(pgqueue.RetryOptions{})
 	// cancelledGrandchild returns a task of the same sequence as its suspended grandparent.
 	cancelledGrandchild := func(t *testing.T, e *Env, until string) uuid.UUID {
 		child := e.WantDue(t, e.SuspendParent(t, sendItems(t, e, "S")[0], "ALL", `{"task_name": "send"}`)...)[0]

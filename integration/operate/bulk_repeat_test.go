@@ -62,7 +62,7 @@ func TestQ35_RepeatedActions(t *testing.T) {
 		add      func(*testing.T, repairEnv)
 		statuses []pgqueue.TaskStatus
 	}{
-		"retry":         {bulk.Retry(pgqueue.RetryOptions{}, false), failed, nil},
+		"retry":         {bulk.Retry(pgqueue.RetryOptions{}), failed, nil},
 		"run now":       {bulk.RunNow(0), delayed, ready},
 		"change":        {bulk.Change(pgqueue.TaskChange{Queue: "other"}), delayed, nil},
 		"edit":          {bulk.Edit(pgqueue.PayloadEdit{MergePatch: merge}, true), failed, nil},

@@ -450,7 +450,7 @@ func TestQ53_OutdatedPayloadIsReported(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
-	const outdated = "1 LATEST task is outdated"
+	const outdated, all = "1 LATEST task is outdated", " --skip-duplicates=false"
 	for name, test := range map[string]func(importEnv){
 		"a newer task has succeeded": func(q importEnv) {
 			q.failVersions(1, latestItem)
@@ -459,7 +459,7 @@ func TestQ53_OutdatedPayloadIsReported(t *testing.T) {
 			q.wantRuns("2euro")
 			for range 2 {
 				for _, command := range []string{"retry", "copy", "edit --retry --merge {}"} {
-					q.says(0, outdated, "", command+" --status FAILED --dry-run")
+					q.says(0, outdated, "", command+" --status FAILED --dry-run"+all)
 				}
 				q.ArchiveAll(q.t)
 			}
@@ -467,17 +467,17 @@ func TestQ53_OutdatedPayloadIsReported(t *testing.T) {
 		},
 		"several are retried": func(q importEnv) {
 			q.failVersions(2, latestItem)
-			q.says(0, outdated, "", "retry --name send --yes")
+			q.says(0, outdated, "", "retry --name send --yes"+all)
 		},
 		"schema 38 stored the tasks": func(q importEnv) {
 			q.failVersions(2, latestItem)
 			Exec(q.t, q.Pool, "update pgqueue.task set requested_at = null where namespace = $1::text", q.NS)
 			q.says(0, "(line 2): the key was taken earlier in the import", q.run("", "export"), importLines)
 			q.wantRuns("1euro")
-			WantInOutput(q.t, q.run("", "copy --name send --keep-original --yes"), "this newer payload will not run")
+			WantInOutput(q.t, q.run("", "copy --name send --keep-original --yes"+all), "this newer payload will not run")
 			q.wantRuns("1euro")
-			q.says(1, "on_duplicate", "", "copy --name send --merge {} --yes")
-			q.run("", `copy --status FAILED --set-options {"on_duplicate":"LATEST"} --yes`)
+			q.says(1, "on_duplicate", "", "copy --name send --merge {} --yes"+all)
+			q.run("", `copy --status FAILED --set-options {"on_duplicate":"LATEST"} --yes`+all)
 			q.wantRuns("2euro")
 		},
 	} {

@@ -148,7 +148,7 @@ func (m *incident) retry() {
 	options := pgqueue.RetryOptions{
 		IgnoreMembers: m.chance(10), StartOver: m.chance(20), IgnoreFailureTask: m.chance(40), IgnoreExpiry: m.chance(30),
 	}
-	plan, _ := m.plan(fmt.Sprintf("retry %+v", options), bulk.Retry(options, false))
+	plan, _ := m.plan(fmt.Sprintf("retry %+v", options), bulk.Retry(options))
 	effect := m.apply(plan)
 	for _, r := range effect.changed {
 		m.byID[r.ID].retriedWith(options)

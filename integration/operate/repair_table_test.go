@@ -31,16 +31,17 @@ var copiedState = map[string]string{
 	"ID, outcome, attempts, progress and audit entries": `id created_at status attempt lease_number lease_id worker started_at finished_at
 		cancel_requested_at result progress has_run crash_limit earlier_failures backoff_until expired attempt.task_id audit_task.task_id
 		lease.suspects lease.stuck_task_ids resource_key.holders resource_state.holders resource_charge.task_id`,
-	"Steps, signals and children":                "generation signal_generation suspended_in step.task_id step.group_id step_check.task_id signal.task_id signal.generation",
-	"Logs of failed attempts":                    "attempt_log.task_id",
-	"Place in a sequence":                        "sequence_number sequence_entry.key sequence_entry.task_id",
-	"Wait for a LATEST predecessor":              "waits_for",
-	"Members of its own group":                   "also_waits_for large_group group_member.group_id",
-	"Membership in groups":                       "grouped kept_for group_member.task_id group_check.task_id",
-	"Parent":                                     "group_member.parent_id",
-	"Its failure task":                           "failure_task_id failure_record.failed_task_id failure_record.generation",
-	"The failure that it handles":                "failure_record.task_id",
-	"Links to copies, successors and a schedule": "superseded_by replaced_by task_copy.original_id task_copy.copy_id schedule.last_task_id",
+	"Steps, signals and children":   "generation signal_generation suspended_in step.task_id step.group_id step_check.task_id signal.task_id signal.generation",
+	"Logs of failed attempts":       "attempt_log.task_id",
+	"Place in a sequence":           "sequence_number sequence_entry.key sequence_entry.task_id",
+	"Wait for a LATEST predecessor": "waits_for",
+	"Members of its own group":      "also_waits_for large_group group_member.group_id",
+	"Membership in groups":          "grouped kept_for group_member.task_id group_check.task_id",
+	"Parent":                        "group_member.parent_id",
+	"Its failure task":              "failure_task_id failure_record.failed_task_id failure_record.generation",
+	"The failure that it handles":   "failure_record.task_id",
+	"Links to copies, successors and a schedule": `superseded_by replaced_by task_copy.original_id task_copy.copy_id schedule.last_task_id
+		failed_key.task_id failed_key.key failed_key.newer_id`,
 }
 
 // notTaskState lists the columns that are bookkeeping, cursors, or the IDs of something other than a task.

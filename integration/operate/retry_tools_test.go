@@ -129,7 +129,7 @@ func TestBulkRetryGivesOneMoreAttempt(t *testing.T) {
 	t.Parallel()
 	e := NewEnv(t)
 	chain, lease := failedChain(t, e, "default"), e.Lease(t, time.Hour)
-	applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}, false), []uuid.UUID{chain[1], chain[0]}, sync.OnceFunc(func() {
+	applyBulk(t, e, bulk.Retry(pgqueue.RetryOptions{}), []uuid.UUID{chain[1], chain[0]}, sync.OnceFunc(func() {
 		e.Complete(t, e.Pool, e.Claim(t, e.Pool, lease, chain[0]))
 		e.Fail(t, e.Pool, e.Claim(t, e.Pool, lease, chain[1]), gen.TaskStatusFailed)
 	}))

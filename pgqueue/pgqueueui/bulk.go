@@ -167,6 +167,8 @@ func (s *Handler) showBulk(r *http.Request) (view, error) {
 		title = state.Label + " would have no effect"
 	} else if !state.Started {
 		title = state.question()
+	} else if state.Skipping != nil {
+		title = state.For(state.Skipping.Count)
 	}
 	return view{template: "bulk", title: title, data: state}, nil
 }
@@ -212,6 +214,9 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 	b.locked(func() {
 		if first = b.Counted && !b.Started; first {
 			b.Started, b.Spread, b.stop, b.input = true, spread, stop, input
+			if !built.SkipDuplicates || b.Name == "edit" && !checked(r.PostForm, "resume") {
+				b.Skipping = nil
+			}
 		}
 		differs = b.Started && b.input != input
 	})

@@ -22,9 +22,9 @@ type submission struct {
 	status int
 }
 
-// Checked returns the state of a checkbox, which is preset unless the form has been submitted.
+// Checked returns the state of a checkbox, which is preset unless the form has been submitted. Every form skips duplicates at first.
 func (p preview) Checked(name string) bool {
-	return p.Form == nil && slices.Contains(p.preset, name) || checked(p.Form, name)
+	return p.Form == nil && (name == "skip_duplicates" || slices.Contains(p.preset, name)) || checked(p.Form, name)
 }
 
 // askAgain answers an error in the arguments of a submitted form by showing that form again, with the error and the user's input. show

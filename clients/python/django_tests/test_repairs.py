@@ -48,7 +48,7 @@ class Previews(AdminCase):
         before, errors = list(map(status, ids)), StringIO()
         with suppress(CommandError):  # if some task would be refused
             manage(f"pgqueue_{action}", "--dry-run", *ids, stderr=errors)
-        page = text(self.act(action, *ids))
+        page = text(self.act("retry_all" if action == "retry" else action, *ids))
         for phrase in phrases:
             self.assertIn(phrase, page)
             self.assertIn(phrase, errors.getvalue())
@@ -60,6 +60,23 @@ class Previews(AdminCase):
         self.assertIn(f"Left out: {reason}", text(page))
         self.assertNotContains(page, 'type="submit" class="default"')
         self.assertContains(self.act(action, task_id, confirmed=1), 'class="error"')
+
+    def test_retry_of_a_selection_skips_duplicates(self) -> None:
+        ids = [end(enqueue(active_key=key)) for key in ("a", "a", "b", "c")]
+        end(enqueue(active_key="b"), SUCCEED)
+        page = self.act("retry", *ids)
+        self.assertIn("2 selected tasks cannot be retried", text(page))
+        self.assertIn("It is skipped: a newer task has had its active key", text(page))
+        enqueue(active_key="c")
+        self.assertIn("a pending task holds its active key", text(self.confirm(page)))
+        self.assertRaisesMessage(CommandError, "1 task(s)", manage, "pgqueue_retry", "--skip-duplicates", ids[0])
+        self.assertEqual(list(map(status, ids)), ["FAILED", "READY", "FAILED", "FAILED"])
+        self.assertEqual(sql("select selection from pgqueue.list_audit()"), "(duplicates skipped)")
+
+        manage("pgqueue_retry", ids[0])
+        self.confirm(self.act("retry", ids[2], from_task=1))
+        self.confirm(self.act("retry_all", ids[3]))
+        self.assertEqual(set(map(status, ids)), {"READY"})
 
     def test_retry_warns_of_a_newer_task_that_has_run(self) -> None:
         old = end(enqueue(payload=10, active_key="price", on_duplicate="LATEST"))
@@ -86,7 +103,7 @@ class Previews(AdminCase):
         for task_id, warning in warnings.items():
             self.assert_announced("retry", [task_id], warning)
         self.assertNotIn("arning", text(self.act("retry", plain)))
-        page = self.act("retry", plain, *warnings)
+        page = self.act("retry_all", plain, *warnings)
         self.assertIn("Read the warnings about 5 tasks", text(page))
         self.assertIn("6 tasks retried", text(self.confirm(page)))
 
@@ -137,7 +154,7 @@ class Previews(AdminCase):
 
     def test_a_warning_that_goes_or_names_another_task_is_no_change(self) -> None:
         broken, holder = end(enqueue(active_key="k")), enqueue(active_key="k")
-        page = self.act("retry", broken)
+        page = self.act("retry_all", broken)
         self.assertIn(holder, text(page))
         end(holder, SUCCEED)
         enqueue(active_key="k")

@@ -88,6 +88,12 @@ begin
 		perform pgqueue._archive(p_namespace, v_kept_rows, v_now, v_kept_results);
 	end if;
 	if v_deleted_rows is not null then
+		if v_ended is not null then -- some may have active keys
+			perform from pgqueue.failed_key f where f.namespace = p_namespace limit 1;
+			if found then
+				perform pgqueue._record_completions(p_namespace, v_ended), pgqueue._delete_failed_keys(p_namespace, v_attempted);
+			end if;
+		end if;
 		delete from pgqueue.task_live t where t.namespace = p_namespace and t.ctid = any (v_deleted_rows);
 		perform pgqueue._on_deleted(p_namespace, v_deleted, v_attempted);
 	end if;

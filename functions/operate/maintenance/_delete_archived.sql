@@ -15,6 +15,10 @@ declare
 	v_deleted pgqueue.member_result[];
 	v_ids uuid[];
 	v_failure_tasks uuid[];
+	v_has_failed_keys constant boolean := exists (select from pgqueue.failed_key f where f.namespace = p_namespace);
+	v_succeeded pgqueue._keyed_task[];
+	v_failed pgqueue._keyed_task[];
+	v_recorded uuid[]; -- the tasks that may have a row in failed_key
 begin
 	if v_has_groups then
 		with needed as materialized (
@@ -53,12 +57,21 @@ begin
 		where t.namespace = p_namespace and t.ctid = any (p_ctids)
 		returning t.failure_task_id,
 			t.id, t.name, t.status, case when v_has_groups then t.result end as result,
-			{{ template "discard reason" "t" }} as reason
+			{{ template "discard reason" "t" }} as reason,
+			t.lock_key, t.lease_number, t.requested_at, t.generation, t.created_at
 	)
 	select array_agg(row(g.id, g.name, g.status, n.result, g.reason)::pgqueue.member_result), array_agg(g.id),
-		array_agg(g.failure_task_id) filter (where g.failure_task_id is not null)
-	into v_deleted, v_ids, v_failure_tasks
+		array_agg(g.failure_task_id) filter (where g.failure_task_id is not null),
+		array_agg({{ template "keyed task" "g" }}) filter (where f.found and g.status = 'SUCCESSFUL'),
+		array_agg({{ template "keyed task" "g" }}) filter (where f.found and g.status in ('FAILED', 'LOST')),
+		array_agg(g.id) filter (where v_has_failed_keys and g.lock_key is not null and (g.status <> 'SUCCESSFUL' or g.lease_number > 1))
+	into v_deleted, v_ids, v_failure_tasks, v_succeeded, v_failed, v_recorded
 	from deleted g
+	left join lateral (
+		{{ template "open failed key" "g" }} and o.task_id <> g.id and v_has_failed_keys
+		order by o.key
+		limit 1
+	) f on true
 	left join lateral (
 		select g.result
 		from pgqueue.group_member m
@@ -68,6 +81,10 @@ begin
 		order by m.task_id
 		limit 1
 	) n on true;
+	if v_has_failed_keys then
+		perform pgqueue._delete_failed_keys(p_namespace, v_recorded);
+		perform pgqueue._record_successors(p_namespace, v_succeeded, true), pgqueue._record_successors(p_namespace, v_failed, false);
+	end if;
 	perform pgqueue._update_failure_records(p_namespace, v_failure_tasks);
 	perform pgqueue._on_deleted(p_namespace, v_deleted, v_ids);
 	return v_ids;

@@ -54,6 +54,7 @@ begin
 	delete from pgqueue.attempt_log l where l.namespace = v_namespace;
 	delete from pgqueue.attempt a where a.namespace = v_namespace;
 	delete from pgqueue.failure_record r where r.namespace = v_namespace;
+	delete from pgqueue.failed_key f where f.namespace = v_namespace;
 	delete from pgqueue.task_copy c where c.namespace = v_namespace;
 	delete from pgqueue.pause p where p.namespace = v_namespace;
 	delete from pgqueue.deferred_notification n where n.namespace = v_namespace;

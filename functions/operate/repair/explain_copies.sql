@@ -22,7 +22,7 @@ begin
 	if explain_copies.resolve then
 		return query
 		select e.task_id, e.waits_for_group, e.past_expiry, e.replaceable, e.joins_groups, e.failure_type, e.state, e.earlier_copy_id,
-			r.refusal, r.sequence_key, r.key_hashes, r.holder_ids
+			r.refusal, r.sequence_key, r.key_hashes, r.holder_ids, r.newer_id
 		from pgqueue._explain_copies(v_namespace, explain_copies.task_ids, v_now) with ordinality e
 		join pgqueue._explain_copy_requests(v_namespace, explain_copies.task_ids, explain_copies.payload, explain_copies.patch,
 			explain_copies.merge_patch, explain_copies.options, v_now) r on r.task_id = e.task_id
@@ -36,5 +36,5 @@ end
 $$;
 comment on function pgqueue.explain_copies is
 'Tells for each task what copy_task or export_tasks would leave behind, and what replacing it by a copy would cause. The rows are in input order, and unknown IDs are skipped.
-resolve: if true, also check each copy, and work out its keys and who holds them, which is slower; default false. payload, patch, merge_patch, options: the copy''s, as in copy_task.
+resolve: if true, also check each copy, and work out its keys and who holds or has held them, which is slower; default false. payload, patch, merge_patch, options: the copy''s, as in copy_task.
 task_ids: up to 10000 IDs. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -1,3 +1,5 @@
+{{- /* A running task that was cancelled neither keeps a copy from running nor is expected to succeed. */ -}}
+{{- $status := `case when o.status = 'RUNNING' and o.cancel_requested_at is not null then 'DISCARDED' else o.status end` -}}
 create or replace function pgqueue.explain_latest(
 	task_ids uuid[],
 	namespace text default null)
@@ -41,7 +43,7 @@ begin
 			) l
 			cross join lateral unnest(l.ids) b (id)
 			cross join lateral (
-				select o.id, o.status, {{ template "payload time" "o" }} as payload_time
+				select o.id, {{ $status }} as status, {{ template "payload time" "o" }} as payload_time
 				from pgqueue.task_live o
 				where o.namespace = v_namespace and o.id = b.id
 				limit 1
@@ -61,7 +63,7 @@ begin
 	-- No index finds a finished task by its key until it is archived.
 	select v_others || array_agg(row(t.id, t.status, t.lock_key, t.payload_time, null, null)::pgqueue.latest_task) into v_others
 	from (
-		select o.id, o.status, o.lock_key, {{ template "payload time" "o" }} as payload_time
+		select o.id, {{ $status }} as status, o.lock_key, {{ template "payload time" "o" }} as payload_time
 		from pgqueue.task_live o
 		where o.namespace = v_namespace and o.lease_id is not null
 		order by o.lease_id desc
@@ -84,5 +86,5 @@ end
 $$;
 comment on function pgqueue.explain_latest is
 'Returns those of the tasks whose request or type is LATEST, oldest payload first, and tells whether a newer task has had the same active key. Retrying or copying such a task would run an outdated payload.
-It searches the pending tasks, the 20 last archived ones of each key, and up to 5000 that await archiving. A pruned task is not found.
+It searches the pending tasks, the 20 last archived ones of each key, and up to 5000 that await archiving. A pruned task is not found, and a cancelled one does not count.
 task_ids: up to 10000 IDs. namespace: default ''default''. Errors: 22023 bad argument.';

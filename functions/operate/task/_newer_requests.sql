@@ -23,9 +23,41 @@ left join lateral (
 		limit 1
 	) holder on true
 {{- end -}}
-{{- /* Whether the finished task o stands for its key's work: it has done that work, or is there to be retried. */ -}}
-{{- $counts := `(o.status = 'SUCCESSFUL' or o.status in ('FAILED', 'LOST') and not pgqueue._past_expiry(o.expires_at, p_now))` -}}
--- Compares those of the tasks that are FAILED, LOST or DISCARDED with the other tasks of their active keys. The field "awaited" is null.
+{{- /* Whether the task o has done its key's work, or is there to be retried. */ -}}
+{{- define "stands for its key" -}}
+(o.status = 'SUCCESSFUL' or o.status in ('FAILED', 'LOST') and not pgqueue._past_expiry(o.expires_at, p_now))
+{{- end -}}
+{{- /* The same, or it may yet do that work: it returns with its member, or is still running although it has lost the key. */ -}}
+{{- define "may stand for its key" -}}
+({{ template "stands for its key" }}
+					or o.status = 'DISCARDED' and pgqueue._is_wait(o.waits_for, 'member') and not pgqueue._past_expiry(o.expires_at, p_now)
+					or o.status = 'RUNNING' and pgqueue._past_expiry({{ template "key expiry" "o" }}, p_now))
+{{- end -}}
+{{- /* A query for such tasks with the keys v_hashes, which includes the newest of each key. */ -}}
+{{- define "former holders" -}}
+select a.id, k.hash, a.payload_time, a.certain
+		from (select distinct unnest(v_hashes)) k (hash)
+		cross join lateral (
+			select h.*
+			from (
+				select o.id, {{ template "payload time" "o" }} as payload_time, {{ template "stands for its key" }} as certain
+				from pgqueue.task_history o
+				where o.namespace = p_namespace and o.lock_key between k.hash and k.hash and {{ template "may stand for its key" }}
+				order by o.lock_key
+			) h
+			order by h.payload_time desc, h.id desc
+			limit 1
+		) a
+		union all
+		-- No index finds a finished task by its key until it is archived, so this reads all of those, and the running tasks.
+		(select o.id, o.lock_key, {{ template "payload time" "o" }}, {{ template "stands for its key" }}
+		from pgqueue.task_live o
+		where o.namespace = p_namespace and o.lease_id is not null and (o.lock_key in (select unnest(v_hashes))) is true
+			and {{ template "may stand for its key" }}
+		order by o.lease_id)
+{{- end -}}
+-- Compares those of the tasks that are FAILED, LOST or DISCARDED with the other tasks of their active keys. The field "awaited" is true if
+-- the newer task is not certain to do their work. The verdict and the reason are left to _explain_duplicates.
 --
 -- The tasks p_selected are about to be retried, so each counts as a request of its key even if it is DISCARDED or has expired. The tasks
 -- p_others are only compared. p_holders_only leaves newer_id null, and so avoids the search for finished tasks.
@@ -77,47 +109,33 @@ begin
 	cross join lateral pgqueue._spelling_for_retry(p_namespace, t.id, t.name, t.key, t.hash) k;
 	if p_holders_only then
 		return query
-		select t.id, t.hash, holder.id, null::uuid, null::boolean
+		select t.id, t.hash, holder.id, null::uuid, null::boolean, null::text, null::text
 		from unnest(v_tasks.ids, v_hashes, v_tasks.times, v_tasks.latest, v_tasks.names) t (id, hash, payload_time, latest, name)
 		{{ template "holder that counts" }};
 		return;
 	end if;
 
-	-- This is one statement, so that on Citus too it cannot miss a task that finishes or is archived meanwhile.
+	-- This is one statement, so that on Citus too it cannot miss a task that finishes, or is archived or deleted, meanwhile.
 	return query
 	with requests as (
-		select t.id, t.hash, t.payload_time, t.selected as counts, true as compared, t.latest, t.name
+		select t.id, t.hash, t.payload_time, t.selected as counts, t.selected as certain, true as compared, t.latest, t.name
 		from unnest(v_tasks.ids, v_hashes, v_tasks.times, v_tasks.selected, v_tasks.latest, v_tasks.names)
 			t (id, hash, payload_time, selected, latest, name)
 		union all
-		select a.id, k.hash, a.payload_time, true, false, null, null
-		from (select distinct unnest(v_hashes)) k (hash)
-		cross join lateral (
-			select h.*
-			from (
-				select o.id, {{ template "payload time" "o" }} as payload_time
-				from pgqueue.task_history o
-				where o.namespace = p_namespace and o.lock_key between k.hash and k.hash and {{ $counts }}
-				order by o.lock_key
-			) h
-			order by h.payload_time desc, h.id desc
-			limit 1
-		) a
-		union all
-		-- No index finds a finished task by its key until it is archived, so this reads all of those, and the running tasks.
-		(select o.id, o.lock_key, {{ template "payload time" "o" }}, true, false, null, null
-		from pgqueue.task_live o
-		where o.namespace = p_namespace and o.lease_id is not null and (o.lock_key in (select unnest(v_hashes))) is true and {{ $counts }}
-		order by o.lease_id)
+		select n.id, n.hash, n.payload_time, true, n.certain, false, null, null from ({{ template "former holders" }}) n
 	)
-	select t.id, t.hash, holder.id,
-		case when t.newest_counts and (t.newest_time, t.newest_id) > (t.payload_time, t.id) then t.newest_id end, null::boolean
+	select t.id, t.hash, holder.id, coalesce(n.id, deleted.newer_id),
+		holder.id is null and deleted.done is not true and (n.id is null or not t.newest_certain), null::text, null::text
 	from (
 		select r.*, first_value(r.id) over newest as newest_id, first_value(r.payload_time) over newest as newest_time,
-			first_value(r.counts) over newest as newest_counts
+			first_value(r.counts) over newest as newest_counts, first_value(r.certain) over newest as newest_certain
 		from requests r
-		window newest as (partition by r.hash order by r.counts desc, r.payload_time desc, r.id desc)
+		window newest as (partition by r.hash order by r.counts desc, r.payload_time desc, r.id desc, r.certain desc)
 	) t
+	left join lateral (select t.newest_id as id) n on t.newest_counts and (t.newest_time, t.newest_id) > (t.payload_time, t.id)
+	left join lateral (
+		select o.newer_id, o.done from pgqueue.failed_key o where o.namespace = p_namespace and o.task_id = t.id limit 1
+	) deleted on true
 	{{ template "holder that counts" }}
 	where t.compared;
 end

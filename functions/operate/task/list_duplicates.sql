@@ -21,12 +21,12 @@ begin
 		where o.retryable and o.status <> 'DISCARDED');
 	return query
 	select d.task_id from pgqueue._explain_duplicates(v_namespace, v_retryable, v_now) d
-	where coalesce(d.holder_id, d.newer_id) is not null and not d.awaited
+	where d.verdict = 'DUPLICATE'
 	order by d.task_id;
 end
 $$;
 comment on function pgqueue.list_duplicates is
-'Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, list_retryable leaves them out only because of skip_duplicates, and nothing waits for them. A child without a key is listed only if a replacement of its parent has spawned at least as many children with its type and payload as the parent. Guarantee Q56 has the details.
-The payloads of tasks with keys are not compared, so do not discard these tasks if you reuse a key for different work, such as tenant:7 for each day''s report.
+'Returns those of the tasks that are duplicates and safe to discard, in order of ID. They are FAILED or LOST, retry would accept them, and explain_duplicates gives them the verdict DUPLICATE. Guarantee Q56 has the details.
+Payloads are not compared, so do not discard these tasks if you reuse a key for different work, such as tenant:7 for each day''s report.
 It takes no locks. Discard the tasks in the same statement, but retry in a separate one: a statement does not see its own retries, and discard accepts READY tasks.
 task_ids: up to 10000 IDs. namespace: default ''default''. Errors: 22023 bad argument.';

@@ -54,6 +54,7 @@ begin
 	insert into pgqueue.declaration (namespace, name, kind, release, history)
 	select ns, 'bulk' || i, 'scope', 1, '{"1": {}}' from generate_series(1, n) i;
 	insert into pgqueue.declaration_change select ns, 'type bulk' || i, now() - i * interval '1 second' from generate_series(1, n) i;
+	insert into pgqueue.failed_key select ns, gen_random_uuid(), gen_random_uuid(), pgqueue._now() from generate_series(1, n);
 	insert into pgqueue.task_copy select ns, id, '', gen_random_uuid(), pgqueue._now() from unnest(ids) id;
 	insert into pgqueue.task_type
 	select c.*

@@ -32,15 +32,15 @@ func idleStatuses() []pgqueue.TaskStatus {
 	return statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 }
 
-// Retry runs unsuccessful tasks again. With skipDuplicates, it leaves those alone that [Duplicates] counts.
-func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
+// Retry runs unsuccessful tasks again.
+func Retry(options pgqueue.RetryOptions) Action {
 	from := statuses(pgqueue.Failed, pgqueue.Lost, pgqueue.Discarded)
 	return Action{From: from, Default: statuses(pgqueue.Failed, pgqueue.Lost), effect: revives, plan: func(ctx context.Context, p *Plan) error {
 		plan, err := retry.Prepare(ctx, p.client, p.ids, options)
 		if err != nil {
 			return err
 		}
-		p.ignoresMembers, p.Warnings.Duplicates.Skipped = options.IgnoreMembers, skipDuplicates
+		p.ignoresMembers = options.IgnoreMembers
 		// A selected task counts as a request of its key even if it has expired, so leave out those that will be rejected.
 		if err := p.readDuplicates(ctx, slices.DeleteFunc(slices.Clone(p.ids), plan.Rejects)); err != nil {
 			return err
@@ -60,11 +60,6 @@ func Retry(options pgqueue.RetryOptions, skipDuplicates bool) Action {
 			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), p.SkipReason(t.ID)), nil
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
-			if skipDuplicates {
-				if reason, err := p.duplicateNow(ctx, id); reason != "" || err != nil {
-					return Result{Outcome: Skipped, Reason: reason}, err
-				}
-			}
 			r, err := plan.Do(ctx, id, p.reviving.Peers)
 			if r.HoldsKey == nil { // the retry of its member has revived it
 				r.KeyHolderID = p.keyed[id].HolderID

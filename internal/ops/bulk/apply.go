@@ -42,7 +42,7 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	if err := p.schedule(ctx); err != nil {
 		return Totals{}, err
 	}
-	calls, cancel := context.WithCancel(pgqueue.WithBulkAction(context.WithoutCancel(ctx), o.Selection))
+	calls, cancel := context.WithCancel(pgqueue.WithBulkAction(context.WithoutCancel(ctx), p.auditedSelection(o.Selection)))
 	defer cancel()
 	if o.Filter != nil {
 		calls = pgqueue.WithRequiredMatch(calls, *o.Filter)
@@ -132,11 +132,15 @@ func (r *run) report(result Result) {
 	}
 }
 
-// each sets p.do to a function that processes one task at a time by calling the argument do. If the database rejects a task, the rejection
-// is reported in that task's Result. Any other error stops the action.
+// each sets p.do to a function that processes one task at a time by calling the argument do, unless the task is skipped as a duplicate. If
+// the database rejects a task, the rejection is reported in that task's Result. Any other error stops the action.
 func (p *Plan) each(do func(context.Context, pgqueue.TaskID) (Result, error)) {
 	p.do = func(ctx context.Context, ids []pgqueue.TaskID) ([]Result, error) {
-		result, err := do(ctx, ids[0])
+		reason, err := p.skipReasonNow(ctx, ids[0])
+		result := Result{Outcome: Skipped, Reason: reason}
+		if reason == "" && err == nil {
+			result, err = do(ctx, ids[0])
+		}
 		switch {
 		case err == nil:
 			result.ID = ids[0]

@@ -47,9 +47,9 @@ document.getElementById("all")?.addEventListener("change", (event) => {
   for (const box of document.querySelectorAll("#found tbody input")) box.checked = event.target.checked;
 });
 
-// page.css switches the heading of a retry with this checkbox, but cannot switch the title.
+// page.css switches the heading of a retry with these checkboxes, but cannot switch the title.
 document.addEventListener("change", (event) => {
-  if (event.target.name === "skip_duplicates") document.title = `${document.querySelector("h1").innerText} · pgqueue`;
+  if (["skip_duplicates", "resume"].includes(event.target.name)) document.title = `${document.querySelector("h1").innerText} · pgqueue`;
 });
 
 // Scroll a wide dependency graph to the current task.

@@ -19,7 +19,7 @@ from .labels import state
 
 # The timeout keeps a request from waiting for a running task's transaction.
 CONTEXT = """select to_json(set_config('lock_timeout', '2s', true))::text as result
-    from pgqueue.set_audit_context(%s::text, nullif(%s::text, ''), %s::uuid)"""
+    from pgqueue.set_audit_context(%s::text, nullif(%s::text, ''), %s::uuid, nullif(%s::text, ''))"""
 MATCH = "select to_json(true)::text as result from pgqueue.require_match(%s::text[], queue => %s::text)"
 GIVEN = "with g (ids, namespace) as (select %s::text[]::uuid[], %s::text) "
 STATES = f"""{GIVEN} select w.*, f.failure_task_status, f.failure_task_started, f.failed_task_id, f.outdated
@@ -34,6 +34,7 @@ SUCCESSORS = f"""{GIVEN} select i as id,
     array(select c.copy_id from pgqueue.list_copies(i, g.namespace) c where c.copy_id <> i) as copies
     from g, unnest(g.ids) i"""
 KEYED = "select * from pgqueue.explain_duplicates(%s::text[]::uuid[], %s::text)"
+HOLDER = "select i as holder_id from pgqueue.duplicate_holder(%s::uuid, %s::text) i"
 OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
     where newer_id is not null"""
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
@@ -67,6 +68,7 @@ class Action:
 
     done: str  # the past participle, for messages
     has_risks = True  # so that a warning must have been seen
+    selection = ""  # for the audit log
 
     def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str], left_out: Iterable[str] = ()) -> None:
         """left_out has the selected tasks that a preview has refused. A retry still keeps the order with them."""
@@ -122,7 +124,8 @@ class Action:
         for task_id in self._order() + [i for i in self.ids if i not in self._tasks]:
             try:
                 with access(self._backend, "grant_admin"):
-                    fetch(self._backend.connection, CONTEXT, (actor, as_text("the reason", reason), bulk_id))
+                    context = actor, as_text("the reason", reason), bulk_id, self.selection
+                    fetch(self._backend.connection, CONTEXT, context)
                     if match is not None:
                         fetch(self._backend.connection, MATCH, (match.statuses, match.queue))
                     if confirmed is not None and task_id in warnings:
@@ -237,6 +240,8 @@ class Retry(Action):
                 yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
             elif keyed and (latest := keyed["newer_id"]) and latest not in (newer, *copies):
                 yield f"The newer task {latest} has had its own or its parent's key, so its work may be done twice."
+            elif keyed and keyed["reason"] and not keyed["newer_id"]:
+                yield f"Work may be done twice, because {keyed['reason']}."
         if task["failure_task_status"] == "READY":
             yield "A retry discards its failure task, which has not started."
 
@@ -289,6 +294,28 @@ class Retry(Action):
         placed = self._placed[self._tasks[task_id]["sequence_key"]]
         start = bisect_right(placed, self._graph.position(task_id))
         return [peer for _, peer in placed[start : start + MAX_PEERS]]
+
+
+class RetryExceptDuplicates(Retry):
+    """Leaves the tasks as they are whose work another task may do."""
+
+    selection = "(duplicates skipped)"
+
+    @cached_property
+    def _skipped(self) -> dict[str, str]:
+        # A selected task counts as a request of its key even if it has expired, so leave out those that are refused.
+        eligible = [i for i in self.ids if i in self._tasks and not Retry._refusal(self, self._tasks[i])]
+        return {row["task_id"]: skipped(row["reason"]) for row in self._read(KEYED, eligible) if row["reason"]}
+
+    def _refusal(self, task: Row) -> str | None:
+        return super()._refusal(task) or self._skipped.get(task["task_id"])
+
+    def _change(self, task_id: str) -> str:
+        if refusal := self._skipped.get(task_id):
+            raise Refused(refusal)
+        if task_id in self._keyed and select(self._backend, HOLDER, task_id):  # enqueued since the first check
+            raise Refused(skipped("a pending task holds its active key"))
+        return super()._change(task_id)
 
 
 class Cancel(Action):
@@ -369,6 +396,10 @@ def step_refusal(waits_for: str | None) -> str | None:
     if waits_for and waits_for.startswith(("signal ", "children ")):
         return f"It waits for the {waits_for}, and Run now does not end that wait."
     return None
+
+
+def skipped(reason: str) -> str:
+    return f"It is skipped: {reason}. To run it anyway, include duplicates."
 
 
 def same_key(holder: str) -> str:

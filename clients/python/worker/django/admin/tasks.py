@@ -16,7 +16,7 @@ from ...envelope import is_envelope
 from ...values import loads
 from .. import labels
 from ..access import Refused, Row, parse_id
-from ..actions import Action, Cancel, Outcome, Retry, RunNow
+from ..actions import Action, Cancel, Outcome, Retry, RetryExceptDuplicates, RunNow
 from ..backend import PgqueueBackend
 from ..graph import UNSUCCESSFUL
 from ..inspection import Inspector
@@ -32,7 +32,7 @@ VALUES = {"payload": "Arguments", "result": "Result", "progress": "Progress"}
 class Offer:
     """An action, as the admin presents it."""
 
-    name: str  # also of its permission
+    name: str  # also of its permission, up to an underscore
     action: type[Action]
     label: str
     effect: str
@@ -42,11 +42,15 @@ class Offer:
             return model_admin.act(request, self)
 
         act.__name__ = self.name
-        return admin.action(act, permissions=[self.name], description=self.label)
+        return admin.action(act, permissions=[self.name.partition("_")[0]], description=self.label)
 
 
+RETRY_EFFECT = "Each task gets at least one more attempt, with the same arguments."
+RETRY = Offer("retry", RetryExceptDuplicates, "Retry", RETRY_EFFECT)
+RETRY_ALL = Offer("retry_all", Retry, "Retry, including duplicates", RETRY_EFFECT)
+# These are on the page of a task, where a retry bypasses the task's key.
 OFFERS = (
-    Offer("retry", Retry, "Retry", "Each task gets at least one more attempt, with the same arguments."),
+    Offer("retry", Retry, "Retry", RETRY_EFFECT),
     Offer("run", RunNow, "Run now", "Each task's delay or backoff ends. Limits and pauses still apply."),
     Offer(
         "cancel",
@@ -66,7 +70,7 @@ class TaskAdmin(EntryAdmin):
     list_per_page = 50
     search_fields = ("id",)
     search_help_text = "A task's ID, or its whole path."
-    actions = tuple(offer.as_admin_action() for offer in OFFERS)
+    actions = tuple(offer.as_admin_action() for offer in (RETRY, RETRY_ALL, *OFFERS[1:]))
 
     def task(self, entry: Entry) -> Any:
         return self._identity(entry.row)
@@ -156,6 +160,8 @@ class TaskAdmin(EntryAdmin):
         }
 
     def act(self, request: HttpRequest, offer: Offer) -> HttpResponse:
+        if offer is RETRY and "from_task" in request.POST:
+            offer = OFFERS[0]
         ids = selection(request, to_end=offer.action is Cancel)
         action = offer.action(backend_of(request), ids, posted_ids(request, "left_out"))
         back = self.task_url("change", ids[0]) if ids and "from_task" in request.POST else request.get_full_path()
