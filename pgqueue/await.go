@@ -22,7 +22,7 @@ import (
 // in order to run. Use [SpawnChildren] instead.
 func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err error) {
 	warnInHandler(ctx)
-	settled, err := c.await(ctx, id)
+	settled, err := c.awaiter.await(ctx, id)
 	if err != nil {
 		return result, err
 	}
@@ -40,11 +40,11 @@ func Await[R any](ctx context.Context, c *Client, id TaskID) (result R, err erro
 // Await waits for a task to finish, whatever its outcome. Use the [Await] function to decode the result.
 //
 // The client polls for all awaited tasks in one query, about 20 times a second, and holds no connection between
-// polls. Each call polls for itself if the client cannot batch enqueues because of its pool; see [Config.NoCoalescing].
+// polls. If its pool rules out batching (see [Config.NoCoalescing]), it polls for each call in turn, with that call's context.
 // In a handler it logs a warning, once per task type: use [SpawnChildren] there.
 func (c *Client) Await(ctx context.Context, id TaskID) (*SettledTask, error) {
 	warnInHandler(ctx)
-	shared, err := c.await(ctx, id)
+	shared, err := c.awaiter.await(ctx, id)
 	if err != nil {
 		return nil, err
 	}
@@ -75,86 +75,90 @@ type awaited struct {
 	err     error
 }
 
-// awaiter uses one query to poll all the tasks that callers of a client's Await method are waiting for. Its goroutine runs only while a
-// caller is waiting.
+// waiter is a call of Await.
+type waiter struct {
+	ctx    context.Context
+	id     TaskID
+	result chan awaited
+}
+
+// awaiter polls the tasks that callers of a client's Await method are waiting for, with one query at a time. Its goroutine runs only while
+// a caller is waiting.
 type awaiter struct {
 	client  *Client
+	shared  bool // one query serves all callers; see callersCanShare
 	mu      sync.Mutex
-	waiting map[TaskID][]chan awaited
+	waiting map[*waiter]bool
 	running bool
 }
 
-func newAwaiter(c *Client) *awaiter {
-	return &awaiter{client: c, waiting: make(map[TaskID][]chan awaited)}
-}
-
-func (c *Client) await(ctx context.Context, id TaskID) (*SettledTask, error) {
-	if c.awaiter == nil {
-		return newAwaiter(c).await(ctx, id)
-	}
-	return c.awaiter.await(ctx, id)
-}
-
 func (a *awaiter) await(ctx context.Context, id TaskID) (*SettledTask, error) {
-	result := make(chan awaited, 1)
+	w := &waiter{ctx: ctx, id: id, result: make(chan awaited, 1)}
 	a.mu.Lock()
-	a.waiting[id] = append(a.waiting[id], result)
+	a.waiting[w] = true
 	if !a.running {
 		a.running = true
 		go a.run(context.WithoutCancel(ctx))
 	}
 	a.mu.Unlock()
 	select {
-	case found := <-result:
+	case found := <-w.result:
 		return found.settled, found.err
 	case <-ctx.Done():
-		a.leave(id, result)
+		a.remove(w)
 		return nil, ctx.Err()
 	}
 }
 
-func (a *awaiter) leave(id TaskID, result chan awaited) {
+func (a *awaiter) remove(w *waiter) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.waiting[id] = slices.DeleteFunc(a.waiting[id], func(c chan awaited) bool { return c == result }); len(a.waiting[id]) == 0 {
-		delete(a.waiting, id)
-	}
+	delete(a.waiting, w)
 }
 
 func (a *awaiter) run(ctx context.Context) {
 	due := time.NewTicker(awaitInterval)
 	defer due.Stop()
-	for ids := a.ids(); ids != nil; ids = a.ids() {
-		a.poll(ctx, ids)
+	for waiters := a.waiters(); waiters != nil; waiters = a.waiters() {
+		if a.shared {
+			a.poll(ctx, waiters...)
+		} else {
+			for _, w := range waiters {
+				a.poll(w.ctx, w)
+			}
+		}
 		<-due.C
 	}
 }
 
-// ids returns the IDs of the tasks to poll. If there are none, it returns nil and marks the awaiter as stopped, so that the next call that
+// waiters returns the calls to poll for. If there are none, it returns nil and marks the awaiter as stopped, so that the next call that
 // awaits a task starts the polling goroutine again.
-func (a *awaiter) ids() []TaskID {
+func (a *awaiter) waiters() []*waiter {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	ids := slices.Collect(maps.Keys(a.waiting))
-	a.running = ids != nil
-	return ids
+	waiters := slices.Collect(maps.Keys(a.waiting))
+	a.running = waiters != nil
+	return waiters
 }
 
-func (a *awaiter) poll(ctx context.Context, ids []TaskID) {
-	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
+func (a *awaiter) poll(ctx context.Context, waiters ...*waiter) {
+	byTask := map[TaskID][]*waiter{}
+	for _, w := range waiters {
+		byTask[w.id] = append(byTask[w.id], w)
+	}
+	limited, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
-	all, err := call(ctx, a.client, func(db gen.DB) ([]SettledTask, error) {
-		return gen.ListSettled(ctx, db, gen.ListSettledParams{TaskIDs: ids, Namespace: &a.client.namespace})
+	all, err := call(limited, a.client, func(db gen.DB) ([]SettledTask, error) {
+		return gen.ListSettled(limited, db, gen.ListSettledParams{TaskIDs: slices.Collect(maps.Keys(byTask)), Namespace: &a.client.namespace})
 	})
 	switch {
 	case err == nil:
 		for i := range all {
-			a.deliver(a.client.awaitResult(&all[i]))
+			id, found := a.client.awaitResult(&all[i])
+			a.deliver(byTask[id], found)
 		}
-	case !conn.Unavailable(err): // report other errors; during an outage, keep polling until the callers' contexts end
-		for _, id := range ids {
-			a.deliver(id, awaited{err: err})
-		}
+	case ctx.Err() == nil && !conn.Unavailable(err): // report other errors; during an outage, keep polling until the callers' contexts end
+		a.deliver(waiters, awaited{err: err})
 	}
 }
 
@@ -168,11 +172,9 @@ func (c *Client) awaitResult(t *SettledTask) (TaskID, awaited) {
 	return t.TaskID, awaited{settled: t}
 }
 
-func (a *awaiter) deliver(id TaskID, found awaited) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, result := range a.waiting[id] {
-		result <- found
+func (a *awaiter) deliver(waiters []*waiter, found awaited) {
+	for _, w := range waiters {
+		a.remove(w)
+		w.result <- found
 	}
-	delete(a.waiting, id)
 }

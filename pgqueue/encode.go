@@ -47,9 +47,8 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 	keysReadArgs := o.UniqueWhileActive != nil || o.UniqueRequest != nil || o.ResourceKeys != nil || o.FairnessKey != nil || o.SequenceKey != nil
 	onlyForKeys := string(payload) == "{}" && keysReadArgs && !o.UniquePayload
 	if !onlyForKeys && bytes.Contains(payload, []byte("{}")) {
-		if lost := emptiedStruct(reflect.ValueOf(args), o.UniquePayload, map[reflect.Value]bool{}); lost != nil {
-			return nil, invalidArgument("%s has only unexported fields, so JSON encodes it as {}: export them, implement json.Marshaler, "+
-				"or tag its field `json:\"-\"`", lost)
+		if err := (emptiedSearch{everywhere: o.UniquePayload}).check(reflect.ValueOf(args)); err != nil {
+			return nil, err
 		}
 	}
 	if o.UniquePayload && reflect.TypeFor[T]().Kind() == reflect.Interface { // Define could not know the type

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/big"
 	"net/url"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -36,7 +37,14 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		Shop  string
 		Order any
 	}
-	// Another module declares Result, and its field CommandTag has only unexported fields.
+	type Aggregate struct{ events []string }
+	type embedder struct {
+		Aggregate
+
+		Labels map[string]string
+	}
+	created := Aggregate{[]string{"created"}}
+	// A third party declares Result, and its field CommandTag has only unexported fields.
 	sdk := pgconn.Result{CommandTag: pgconn.NewCommandTag("SELECT 1")}
 	plain, unique := TaskOptions[any]{}, TaskOptions[any]{UniquePayload: true}
 	keyed := TaskOptions[any]{UniqueWhileActive: func(any) string { return "k" }}
@@ -60,6 +68,11 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{keyed, []hidden{{1}}, "hidden has only unexported"},
 		{plain, url.URL{User: url.User("ann")}, "Userinfo has only unexported"},
 		{plain, nested{"eu", sdk.CommandTag}, "CommandTag has only unexported"},
+		{plain, embedder{created, map[string]string{}}, ""},
+		{plain, struct{ Aggregate }{created}, "only unexported"},
+		{plain, struct {
+			Aggregate `json:"aggregate"`
+		}{created}, "Aggregate has only unexported"},
 		{plain, sdk, ""},
 		{plain, nested{"eu", &sdk}, ""},
 		{plain, struct{ pgconn.Result }{sdk}, ""},
@@ -78,6 +91,33 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		err := Define("t", c.options).Request(c.args).Check()
 		if c.want == "" && err != nil || c.want != "" && (!errors.Is(err, ErrInvalidArgument) || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%#v: %v, want %q", c.args, err, c.want)
+		}
+	}
+}
+
+// D15: the program's shared modules do not get the exemption of third parties.
+func TestOwnPackages(t *testing.T) {
+	t.Parallel()
+	deps := []*debug.Module{
+		{Path: "example.org/workspace", Version: "(devel)"},
+		{Path: "example.org/replaced", Version: "v1.0.0", Replace: &debug.Module{Path: "../replaced", Version: "(devel)"}},
+		{Path: "example.org/sdk", Version: "v1.0.0", Replace: &debug.Module{Path: "example.org/fork", Version: "v1.0.1"}},
+	}
+	for _, c := range []struct {
+		main, path string
+		want       bool
+	}{
+		{"github.com/acme/worker", "github.com/acme/shared/orders", true},
+		{"github.com/acme/worker", "github.com/acme-sdk/client", false},
+		{"go.acme.com/worker/v2", "go.acme.com/shared", true},
+		{"worker", "worker/orders", true},
+		{"worker", "example.org/workspace/orders", true},
+		{"worker", "example.org/replaced", true},
+		{"worker", "example.org/sdk", false},
+		{"", "net/url", false},
+	} {
+		if got := isOwnPackage(c.path, ownPathsOf(&debug.BuildInfo{Main: debug.Module{Path: c.main}, Deps: deps})); got != c.want {
+			t.Errorf("%s in the module %q: %t, want %t", c.path, c.main, got, c.want)
 		}
 	}
 }

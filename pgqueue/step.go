@@ -23,20 +23,21 @@ import (
 var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 
 // Step returns the stored result of the named step, or runs f and stores its result as JSON. If the result cannot be stored and decoded
-// again, the task is discarded. Even the first run gets the decoded value, which lacks unexported fields. If R is a struct with only such
-// fields, or a pointer to or collection of those, f does not run, and the attempt fails with [ErrInvalidArgument].
+// again, the task is discarded. Even the first run gets the decoded value, which lacks unexported fields. If R is or contains a struct with
+// only such fields, f does not run, and the attempt fails with [ErrInvalidArgument]. If only the value shows that, as in a field of type any,
+// the task is discarded.
 //
 // f runs at least once: it runs again if the worker dies before the result is stored. Pass idempotencyKey, a UUID that is the same on every
 // attempt, to the external system. For writes to the queue's database, use [StepTx] or [StepSQL].
 //
 // If f fails, what happens next depends on the handler:
 //   - If the handler returns the error, the next attempt runs f again.
-//   - If the handler continues with another step, sleep or wait, for example a fallback, the error is stored. In later runs, Step returns
-//     a copy of it, and f runs again only if the handler returns that error, which may be wrapped or joined.
+//   - If the handler continues with another step, sleep or wait, in any goroutine, the error is stored. In later runs, Step returns a copy
+//     of it, and f runs again only if the handler returns the error that Step returned, which may be wrapped with %w or joined.
 //   - If the handler returns another error before any further step, sleep or wait, that counts as returning the step's error.
 //
-// On the copy, errors.Is compares type and message. errors.As restores the types whose fields are wrapped errors or exported plain data.
-// If it cannot restore a type that the original matched, the attempt fails.
+// On the copy, errors.Is compares type and message. errors.As restores the types whose fields are wrapped errors, exported plain data,
+// or strings and integers that appear in the message. If the handler matches any other type, its next step, sleep or wait fails the attempt.
 //
 // Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. Steps, sleeps and
 // waits may run concurrently; see [Sleep].
@@ -47,7 +48,7 @@ func Step[T, R any](ctx context.Context, task *Task[T], name string, f func(ctx 
 		if failure != nil {
 			return nil, failure, nil
 		}
-		text, err := encodeValue("result", result)
+		text, err := encodeStepResult(result)
 		if err == nil {
 			text, err = steps.store.Save(ctx, name, text)
 		}
@@ -77,7 +78,7 @@ func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.
 			if result, failure = f(tx); failure != nil {
 				return nil, failure
 			}
-			return encodeValue("result", result)
+			return encodeStepResult(result)
 		})
 		switch {
 		case errors.Is(err, conn.ErrTxEscaped):

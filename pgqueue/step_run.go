@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -27,10 +26,6 @@ const (
 type runSteps struct {
 	run   *run
 	store checkpoint.Store
-
-	// unrestored is set if errors.As was called on a step error that an earlier run stored, and an error of the target type could not be
-	// rebuilt from the stored form. The field is atomic because errors.As can be called while mu is held.
-	unrestored atomic.Pointer[error]
 
 	mu          sync.Mutex
 	saved       *checkpoint.State // the steps and progress that earlier runs stored; constant once loaded
@@ -145,8 +140,8 @@ func (s *runSteps) begin(ctx context.Context, w checkpoint.Wait) (saved checkpoi
 	if hasEffect(w.Kind) {
 		s.failedWaits = nil
 	}
-	if unrestored := s.unrestored.Load(); unrestored != nil {
-		return saved, *unrestored
+	if err := s.afterUnrestored(nil); err != nil {
+		return saved, err
 	}
 	if s.stopped != nil {
 		return saved, s.stopped

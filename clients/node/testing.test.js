@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { pool, rows, until, withWorker } from './fixture.js';
+import { perform, pool, rows, until, withWorker } from './fixture.js';
 import { awaitResult, enqueue, NoKey, RetryAfter, sendSignal, Snooze, TestTask } from './worker/index.js';
 
 const parts = (steps, ...payloads) =>
@@ -89,6 +89,13 @@ const cases = {
     [1, null],
   ],
   wrapped: [(task) => fallback(task, (cause) => new Error('not paid', { cause })), 'card'],
+  sibling: [async ({ steps, attempt }) => {
+    let thrown;
+    const reacted = new Promise((resolve) => { thrown = () => setImmediate(resolve); });
+    const mail = steps.run('mail', () => { assert.equal(attempt, 2); return 'sent'; });
+    const upload = steps.run('render', () => attempt === 2 || reacted).then(() => steps.run('upload', () => 'done'));
+    return Promise.all([mail, upload]).catch(() => { thrown(); throw new RetryAfter(0); });
+  }, ['sent', 'done']],
   sameMessage: [(task) => fallback(task, ({ message }) => new Error(message)), 'invoice'],
   completed: [(task) => task.transaction((db) => task.complete(db, 7)).then(() => globalThis), 7],
   nested: [(task) => task.transaction(() => task.steps.sleep('nap', 1)), 'FAILED'],
@@ -183,4 +190,18 @@ test('an encrypted value reaches neither a handler nor awaitResult', async () =>
   const { taskId } = await enqueue(pool, 'secret');
   await rows("select pgqueue.complete(id, lease_number, $1) from pgqueue.claim(pgqueue.open_lease('test'))", envelope);
   await assert.rejects(awaitResult(pool, taskId), NoKey);
+});
+
+test('a snooze repeats the step that is its cause, and logs other failed steps', async () => {
+  const calls = [];
+  const run = async ({ steps, leaseNumber }) => {
+    const fail = (name) => steps.run(name, () => assert.fail(String(calls.push(name)))).catch((error) => error);
+    await fail('card');
+    const cause = await fail('mail');
+    await steps.run('report', () => {});
+    if (leaseNumber < 3) throw new Snooze(0, leaseNumber === 1 ? { cause } : undefined);
+  };
+  const logged = await withWorker({}, { run }, () => perform('run'));
+  assert.deepEqual(calls, ['card', 'mail', 'mail']);
+  assert.match(logged.map(({ message }) => message).join(), /snoozes, and these failed steps do not run again: "card"/);
 });

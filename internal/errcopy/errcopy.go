@@ -48,7 +48,8 @@ type Recorder struct {
 	mu      sync.Mutex
 	matched []error
 	types   map[string]bool
-	copied  *Error // built by the first call of Copy, and updated by later ones
+	targets []reflect.Type // that As has matched since the last Copy
+	copied  *Error         // built by the first call of Copy, and updated by later ones
 }
 
 // Is calls errors.Is on Err, and records target if it matches.
@@ -74,6 +75,9 @@ func (r *Recorder) As(target any) bool {
 	}
 	if t := reflect.TypeOf(target).Elem(); found || t.Kind() == reflect.Interface {
 		r.types[t.String()] = found
+		if found {
+			r.targets = append(r.targets, t)
+		}
 	}
 	return found
 }
@@ -84,10 +88,16 @@ func (r *Recorder) As(target any) bool {
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
 // Copy returns a copy of Err that includes the results of the Is and As calls recorded so far. After the first call, Copy returns nil
-// unless there are new results.
-func (r *Recorder) Copy() *Error {
+// unless there are new results. If As has matched a type that the copy could not restore, Copy returns only the name of that type.
+func (r *Recorder) Copy() (_ *Error, unrestorable string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	for _, t := range r.targets {
+		if !restorable(r.Err, t) {
+			return nil, t.String()
+		}
+	}
+	r.targets = nil
 	changed := r.copied == nil
 	if changed {
 		budget := maxErrors
@@ -101,10 +111,18 @@ func (r *Recorder) Copy() *Error {
 		}
 	}
 	if r.matched = nil; !changed && maps.Equal(e.Types, r.types) {
-		return nil
+		return nil, ""
 	}
 	e.Types = maps.Clone(r.types)
-	return e
+	return e, ""
+}
+
+// restorable reports whether errors.As can restore a value of type t from a copy of err.
+func restorable(err error, t reflect.Type) bool {
+	whole := true
+	e := copyTree(err, new(maxErrors))
+	e.prepare(func(string) { whole = false })
+	return errors.As(e, reflect.New(t).Interface()) && whole
 }
 
 func shallowCopy(err error) *Error {
@@ -134,7 +152,7 @@ func copyTree(err error, budget *int) *Error {
 	}
 	// Skip the fields of errors from errors.New and fmt.Errorf. Their types are unexported, so they cannot be the target of errors.As.
 	if t := reflect.TypeOf(err); t != reflect.TypeFor[*Error]() && !strings.HasPrefix(e.Type, "*errors.") && !strings.HasPrefix(e.Type, "*fmt.") {
-		e.Fields, e.Methods = encodeFields(err, copied), hasOtherMethods(err)
+		e.Fields, e.Methods = encodeFields(err, e.Message, copied), hasOtherMethods(err)
 	}
 	return e
 }
@@ -154,8 +172,9 @@ func hasOtherMethods(err error) bool {
 }
 
 // Decode parses the JSON of an Error. If errors.As is later called on the result with a type that the original error may have matched, but
-// that cannot be restored from the copy, the result calls unrestorable with the name of that type.
-func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
+// that cannot be restored from the copy, the result calls unrestorable with the name of that type. matched is true if errors.As had matched
+// that type on the original before it was copied.
+func Decode(text json.RawMessage, unrestorable func(errorType string, matched bool)) *Error {
 	e := &Error{}
 	// A client in another language may have stored the error in its own format. In that case, use the whole text as the message.
 	if json.Unmarshal(text, e) != nil {
@@ -163,7 +182,7 @@ func Decode(text json.RawMessage, unrestorable func(errorType string)) *Error {
 	}
 	e.prepare(func(errorType string) {
 		if found, asked := e.Types[errorType]; found || !asked {
-			unrestorable(errorType)
+			unrestorable(errorType, found)
 		}
 	})
 	return e

@@ -35,11 +35,13 @@ type (
 		Nested credentials
 		Hidden string `json:"-"`
 		header map[string]string
+		code   string
+		status int
 		cause  error
 	}
 )
 
-func (*apiError) Error() string   { return "refused" }
+func (*apiError) Error() string   { return "refused: 402 expired" }
 func (e *apiError) Unwrap() error { return e.cause }
 
 func TestCopyHasNoPrivateData(t *testing.T) {
@@ -50,16 +52,20 @@ func TestCopyHasNoPrivateData(t *testing.T) {
 		{&apiError{header: map[string]string{"Authorization": "secret"}}, false},
 		{&apiError{Nested: credentials{"secret"}}, false},
 		{&apiError{Hidden: "secret"}, false},
+		{&apiError{code: "secret"}, false},
+		{&apiError{status: 500}, false},
+		{&apiError{code: "expired", status: 402}, true},
 		{&apiError{cause: errors.New("timeout")}, true},
 	} {
 		c.err.Status = 402
-		text, err := json.Marshal((&Recorder{Err: fmt.Errorf("charge: %w", c.err)}).Copy())
+		copied, _ := (&Recorder{Err: fmt.Errorf("charge: %w", c.err)}).Copy()
+		text, err := json.Marshal(copied)
 		if err != nil || strings.Contains(string(text), "secret") {
 			t.Errorf("stored %s, error %v", text, err)
 		}
 		reported := false
-		got, ok := errors.AsType[*apiError](Decode(text, func(string) { reported = true }))
-		if ok != c.restored || reported == ok || ok && got.Status != 402 {
+		got, ok := errors.AsType[*apiError](Decode(text, func(string, bool) { reported = true }))
+		if ok != c.restored || reported == ok || ok && (got.Status != 402 || got.code != c.err.code || got.status != c.err.status) {
 			t.Errorf("%s: restored as %#v, reported as unrestorable: %t", text, got, reported)
 		}
 	}

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"math/big"
 	"net"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/pgqueue/pgqueuetest"
@@ -91,6 +95,19 @@ func TestRetryAfterHandledErrors(t *testing.T) {
 			}
 			return nil
 		},
+		// Nor must an error that only quotes that of step a.
+		"SUCCESSFUL in 2: a d": func(s *script) error {
+			if err := s.step("a"); s.step("d") == nil && s.task.Attempt == 1 {
+				return fmt.Errorf("mark as paid (%s): %w", err.Error(), net.ErrClosed)
+			}
+			return nil
+		},
+		"SUCCESSFUL in 1: a c a": func(s *script) error {
+			if err := errors.Join(s.step("a"), s.step("c")); err != nil {
+				return fmt.Errorf("%w: %w", pgqueue.Snooze(time.Minute), err)
+			}
+			return nil
+		},
 		"SUCCESSFUL in 2: a b c a b": func(s *script) error { return errors.Join(s.step("a"), s.step("b"), s.step("c")) },
 		// No step depends on the error of step a, so the handler may replace it with its own.
 		"SUCCESSFUL in 2: a a": func(s *script) error {
@@ -158,8 +175,7 @@ func TestStoredErrorOnTheLastAttempt(t *testing.T) {
 	}
 }
 
-// E8: if errors.As asks for a type that cannot be restored from a step's stored error, the attempt fails. The step does not run again, and
-// the handler does not take the other branch.
+// E8: if errors.As has matched a type that later runs could not restore, the attempt fails before the next step, sleep or wait.
 func TestErrorThatCannotBeRestored(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Addr: &net.TCPAddr{Port: 1}, Err: errDeclined}
 	for _, c := range []struct {
@@ -167,13 +183,14 @@ func TestErrorThatCannotBeRestored(t *testing.T) {
 		target any
 		want   string
 	}{
-		{refused, new(net.Error), "FAILED in 2: a"},
-		{refused, new(*net.OpError), "FAILED in 2: a"},
-		{privateError{token: "secret"}, new(privateError), "FAILED in 2: a"},
+		{refused, new(net.Error), "FAILED in 2: a a"},
+		{refused, new(*net.OpError), "FAILED in 2: a a"},
+		{privateError{token: "secret"}, new(privateError), "FAILED in 2: a a"},
+		{privateError{token: "refused"}, new(privateError), "SUCCESSFUL in 1: a matched"},
 		{privateError{Status: 402}, new(privateError), "SUCCESSFUL in 1: a matched"},
 		{refused, new(interface{ SQLState() string }), "SUCCESSFUL in 1: a other"},
 	} {
-		o := newScript(t, map[string][]error{"a": {c.err}}, func(s *script) error {
+		o := newScript(t, map[string][]error{"a": {c.err, c.err}}, func(s *script) error {
 			next := "other"
 			if errors.As(s.step("a"), c.target) {
 				next = "matched"
@@ -183,9 +200,63 @@ func TestErrorThatCannotBeRestored(t *testing.T) {
 			}
 			return s.step(next)
 		}, pgqueue.WithMaxAttempts(2)).finish(c.want)
-		if o.Status == pgqueue.Failed && !strings.Contains(o.Err.Error(), `step "a" cannot be restored`) {
+		if o.Status == pgqueue.Failed && !strings.Contains(o.Err.Error(), `step "a" cannot be restored as `+fmt.Sprintf("%T", c.target)[1:]) {
 			t.Errorf("%T: %v", c.target, o.Err)
 		}
+	}
+}
+
+// E8: after a crash, errors.As cannot restore the timeout of step a. The step runs again if the handler returns its error, and whatever else
+// the handler has concluded from the wrong answer is ignored.
+func TestUnrestoredErrorAfterACrash(t *testing.T) {
+	for want, permanent := range map[string]func(s *script, err error) error{
+		"SUCCESSFUL in 2: a b b a": func(_ *script, err error) error { return pgqueue.Discard(err) },
+		"FAILED in 2: a b b":       func(s *script, _ error) error { return s.step("refund") },
+	} {
+		s := newScript(t, map[string][]error{"a": {context.DeadlineExceeded}}, func(s *script) error {
+			err := errors.Join(s.step("a"), s.step("b"))
+			if err == nil || errors.As(err, new(net.Error)) {
+				return err
+			}
+			return permanent(s, err)
+		}, pgqueue.WithMaxAttempts(2))
+		s.Crash("b")
+		s.finish(want)
+	}
+}
+
+// E8: a fallback has relied on a type that the handler's next version cannot restore, so returning the error does not repeat the step.
+func TestUnrestoredErrorWithAFallback(t *testing.T) {
+	type cardError struct{ privateError }
+	before := func(err error) bool { return errors.As(err, new(cardError)) }
+	declined := cardError{privateError{Status: 402}}
+	after := func(err error) bool {
+		type cardError struct{ error }
+		return errors.As(err, new(cardError))
+	}
+	isDeclined := before
+	newScript(t, map[string][]error{"card": {declined}}, func(s *script) error {
+		if err := s.step("card"); !isDeclined(err) {
+			return err
+		}
+		isDeclined = after
+		return errors.Join(s.step("invoice"), s.sleep("pause"))
+	}, pgqueue.WithMaxAttempts(2)).finish("FAILED in 2: card invoice")
+}
+
+// E8: a snooze records no error, so the steps that it does not repeat are logged.
+func TestSnoozeLogsStoredSteps(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	newScript(t, map[string][]error{"a": {errDeclined}}, func(s *script) error {
+		if errors.Join(s.step("a"), s.step("b")) != nil {
+			return pgqueue.Snooze(time.Minute)
+		}
+		return nil
+	}).Run()
+	if !strings.Contains(logged.String(), `do not run again: "a"`) {
+		t.Errorf("logged %q", logged.String())
 	}
 }
 
@@ -196,7 +267,7 @@ type privateError struct {
 
 func (privateError) Error() string { return "refused" }
 
-// E11: a step does not run if JSON would keep nothing of its result.
+// E11: a step does not run if JSON would empty a struct in its result.
 func TestResultTypeWithoutExportedFields(t *testing.T) {
 	type quote struct{ cents int }
 	type embedder struct{ quote }
@@ -207,10 +278,17 @@ func TestResultTypeWithoutExportedFields(t *testing.T) {
 	wantResultType(t, big.NewInt(1), true)
 	wantResultType(t, time.Unix(0, 0), true)
 	wantResultType(t, map[string]struct{}{"a": {}}, true)
-	wantResultType(t, struct{ Nested quote }{}, true)
+	wantResultType(t, struct{ Nested quote }{}, false)
+	wantResultType(t, struct{ Nested []*quote }{}, false)
+	wantResultType(t, struct {
+		Nested quote `json:"-"`
+	}{}, true)
+	wantResultType(t, pgconn.Result{CommandTag: pgconn.NewCommandTag("SELECT 1")}, true) // a third party declares the field
+	wantResultType(t, url.URL{Host: "example.com"}, true)
 	wantResultType(t, tree{{}}, true)
 	wantResultType(t, &emptyMessage{sizeCache: 1}, true)
 	wantResultType[any](t, nil, true)
+	wantResultType[any](t, pgconn.NewCommandTag("SELECT 1"), true)
 }
 
 type tree []tree
@@ -245,6 +323,7 @@ func wantResultType[R any](t *testing.T, result R, accepted bool) {
 func TestUnstorableResultEndsTheTask(t *testing.T) {
 	for want, result := range map[string]any{
 		"at most 1048576": make([]int, 400_000), `\u0000`: "a\x00", "unsupported type": func() {}, "cannot be read back": time.Second,
+		"only unexported fields": struct{ cents int }{990},
 	} {
 		o := newScript(t, nil, func(s *script) error {
 			_, err := pgqueue.Step(s.ctx, s.task, "a", func(context.Context, string) (r struct{ V any }, _ error) {

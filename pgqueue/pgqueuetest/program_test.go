@@ -340,7 +340,7 @@ func generate(random *rand.Rand, depth int) statement {
 		case 4:
 			parts[i] = receive
 		case 5:
-			parts[i] = retried([]string{"%w", "%v"}[random.IntN(2)])
+			parts[i] = retried([]string{"%w", "%[1]v, caused by %[1]w"}[random.IntN(2)])
 		case 6:
 			parts[i] = reminders(random.IntN(3), d)
 		case 7:

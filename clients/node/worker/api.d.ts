@@ -496,7 +496,8 @@ export function sendSignal(db: Queryable, name: string, value: unknown, target: 
 export class Discard extends Error {}
 /** Throw it to run the task later without using an attempt. A negative delay counts as zero. For NaN or Infinity, the constructor throws. */
 export class Snooze extends Error {
-  constructor(seconds: number);
+  /** If the cause is a step's error, that step runs again. */
+  constructor(seconds: number, options?: { cause?: unknown });
 }
 /** Throw it to fail the attempt, with this delay instead of the task's backoff. A negative delay counts as zero. */
 export class RetryAfter extends Error {

@@ -23,9 +23,9 @@ function asDelay(seconds) {
 export class Discard extends NamedError {}
 
 export class Snooze extends NamedError {
-  /** @param {number} seconds */
-  constructor(seconds) {
-    super('snoozed');
+  /** @param {number} seconds @param {ErrorOptions} [options] */
+  constructor(seconds, options) {
+    super('snoozed', options);
     this.delay = asDelay(seconds);
   }
 }

@@ -68,6 +68,7 @@ export class Steps {
   /** @type {Ending} */
   #halted;
   #refusals = 0;
+  #thrown = false; // by the handler, whose other branches may still be running
   #abandon = () => {};
   /** @type {Promise<void>} resolves if the handler will never return */
   abandoned = new Promise((resolve) => { this.#abandon = resolve; });
@@ -340,7 +341,8 @@ export class Steps {
 
   /** @template T @param {() => Promise<T>} operation @returns {Promise<T>} */
   #track(operation) {
-    if (this.#halted || this.#suspension) return handled(this.#refuse());
+    // After the handler has thrown, a new step would store the errors that it has reacted to. A running step may still finish.
+    if (this.#halted || this.#suspension || (this.#thrown && !this.#enclosing().length)) return handled(this.#refuse());
     const promise = operation().finally(() => this.#running.delete(promise));
     this.#running.add(promise);
     return handled(promise);
@@ -377,7 +379,7 @@ export class Steps {
     }
     await setImmediate(); // such a loop must not block heartbeats
     this.checkHalted();
-    throw this.#suspension;
+    throw this.#suspension ?? new Error('the handler has ended');
   }
 
   /**
@@ -389,6 +391,7 @@ export class Steps {
     // An error that follows a suspension is a reaction to it, unless it comes from a step.
     const reaction = Boolean(this.#suspension) && !this.#failures.some((f) => causes(ending?.error).has(f.error));
     const seen = this.#failures.length;
+    this.#thrown = Boolean(ending);
     await this.idle();
     if (this.#halted) return this.#halted;
     if (!ending && this.#failures.length > seen) ending = { error: this.#failures[seen].error }; // the handler did not await that step
@@ -409,7 +412,11 @@ export class Steps {
     const own = !reported.length && !this.#notices.some((notice) => thrown.has(notice));
     const waits = this.#failedWaits.filter((wait) => own || thrown.has(wait.error));
     if (waits.length) await this.#deleteErrors(waits.map((wait) => wait.name)); // the next run checks the children again
-    if (own) return { error, note: keptSteps(this.#failures.filter((f) => f.saved).map((f) => f.name)) };
+    if (own) {
+      const note = keptSteps(this.#failures.filter((f) => f.saved).map((f) => f.name));
+      if (note && error instanceof Snooze) this.#host.advise(`the task snoozes, and ${note}`); // a snooze records no error
+      return { error, note };
+    }
     const names = reported.filter((f) => f.saved).map((f) => f.name);
     // If no step has failed in this run, the stored error has already cost an attempt or been handled.
     const onlyReplayed = this.#failures.every((f) => !f.json);

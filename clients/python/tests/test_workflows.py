@@ -17,6 +17,7 @@ from worker import ChildTimeout, Request, SignalTimeout, Unsuccessful
 from worker.database import Database
 from worker.lease import Lease
 from worker.loop import Loop
+from worker.notices import warn_once
 from worker.store import DatabaseStore
 from worker.testing import Run, TestTask
 
@@ -86,6 +87,61 @@ class Workflows:
                 self.assertEqual((last.status, len(calls)), ("FAILED", cards))
                 notes = "".join(getattr(last.error, "__notes__", []))
                 self.assertEqual("do not run again: 'card'" in notes, cards == 1)
+
+    def test_no_branch_starts_a_step_after_the_handler_has_raised(self):
+        calls = []
+
+        async def handler(task):
+            rendering, packing, ended, tried = (asyncio.Event() for _ in range(4))
+
+            async def mail(_):
+                calls.append("mail")
+                if len(calls) == 1:
+                    await rendering.wait()
+                    await packing.wait()
+                    raise OSError("429")
+                ended.set()
+
+            async def hold(started, until):
+                started.set()
+                await until.wait()
+
+            async def upload():
+                await task.steps.run("render", lambda _: hold(rendering, ended))
+                try:
+                    await task.steps.run("upload", str)
+                finally:
+                    tried.set()
+
+            pack = task.steps.run("pack", lambda _: hold(packing, tried))
+            try:
+                await asyncio.gather(task.steps.run("mail", mail), upload(), pack)
+            except OSError:
+                ended.set()
+                raise pgqueue.Snooze(0) from None
+
+        task = self.task(handler)
+        self.assertEqual([task.run().status, task.run().status, len(calls)], ["READY", "SUCCESSFUL", 2])
+
+    def test_a_snooze_repeats_its_cause_and_logs_other_failed_steps(self):
+        calls = []
+
+        def handler(task):
+            errors = []
+            for name in "card", "mail", "report":
+                try:
+                    task.steps.run(name, lambda _, name=name: calls.append(name) or name == "report" or 1 / 0)
+                except ZeroDivisionError as error:
+                    errors.append(error)
+            raise pgqueue.Snooze(0) from errors[1] if len(calls) == 3 else None
+
+        task = self.task(handler)
+        warn_once.cache_clear()
+        task.run()
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            task.run()
+        self.assertEqual(calls, ["card", "mail", "report", "mail"])
+        self.assertIn("snoozes, and these failed steps do not run again: 'card'", logs.output[0])
 
     def raising(self, kind, delay, **options):
         def handler(_):

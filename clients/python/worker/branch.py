@@ -13,6 +13,10 @@ def current() -> Branch:
     return _awaited.get() or (threading.get_ident(),)
 
 
+def is_nested() -> bool:
+    return bool(_awaited.get())
+
+
 def contains(outer: Branch, inner: Branch) -> bool:
     return inner[: len(outer)] == outer
 

@@ -5,6 +5,7 @@ import traceback
 from .arguments import as_json
 from .error_copy import message_of, storable
 from .errors import Discard, RetryAfter, Snooze
+from .notices import warn_once
 
 Outcome = tuple[str, dict[str, object]]  # a SQL function and its arguments
 MAX_LISTED_STEPS = 5
@@ -28,7 +29,7 @@ def encode_result(result: object) -> str | None:
         raise UnstorableResult("the handler", error) from error
 
 
-def note_kept_steps(error: BaseException, names: list[str]) -> None:
+def note_kept_steps(task_name: str, error: BaseException, names: list[str]) -> None:
     """Names the steps in the attempt's error, and from Python 3.11 in tracebacks. A reused error keeps one note."""
     if not names:
         return
@@ -37,6 +38,9 @@ def note_kept_steps(error: BaseException, names: list[str]) -> None:
         listed.append(f"{len(names) - MAX_LISTED_STEPS} more")
     remedy = "To repeat one, raise its error or raise from it, or use pgqueue delete-step"
     note = f"these failed steps do not run again: {', '.join(listed)}. {remedy}"
+    if isinstance(error, Snooze):  # which records no error
+        warn_once(task_name, f"a task snoozes, and {note}")
+        return
     attributes = vars(error)
     others = [other for other in attributes.get("__notes__") or [] if other != attributes.get("pgqueue_note")]
     attributes.update(pgqueue_note=note, __notes__=[*others, note])

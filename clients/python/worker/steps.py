@@ -52,6 +52,7 @@ class Host(Protocol):
     """The task that the steps belong to."""
 
     id: str
+    name: str
     reason: Stopped | None
     _caller: Caller
     _store: Store
@@ -381,8 +382,8 @@ class Steps:
             # Reopens the waits, so that retrying a child and then the parent repairs both.
             if waits := [name for name, cause in self._failed_waits.items() if own or cause in raised]:
                 self._delete_errors(waits)
-            if own and not isinstance(error, Snooze):
-                note_kept_steps(error, [failure.name for failure in self._failures if not failure.unsaved])
+            if own:
+                note_kept_steps(self._task.name, error, [f.name for f in self._failures if not f.unsaved])
             names = [failure.name for failure in reported if not failure.unsaved]
             # If no step has failed in this run, the stored error has already cost an attempt or been handled.
             only_replayed = all(failure.replayed for failure in self._failures)
