@@ -37,7 +37,7 @@ var ErrSignalTimeout = errors.New("pgqueue: timed out waiting for a signal")
 //   - If the handler returns another error before any further step, sleep or wait, that counts as returning the step's error.
 //
 // On the copy, errors.Is compares type and message. errors.As restores the types whose fields are wrapped errors, exported plain data,
-// or strings and integers that appear in the message. If the handler matches any other type, its next step, sleep or wait fails the attempt.
+// or strings and integers that appear in the message. If a later run needs any other type, its attempt fails.
 //
 // Each step, sleep and wait of a task needs its own name: using a name twice in an attempt returns [ErrInvalidArgument]. Steps, sleeps and
 // waits may run concurrently; see [Sleep].

@@ -48,8 +48,7 @@ type Recorder struct {
 	mu      sync.Mutex
 	matched []error
 	types   map[string]bool
-	targets []reflect.Type // that As has matched since the last Copy
-	copied  *Error         // built by the first call of Copy, and updated by later ones
+	copied  *Error // built by the first call of Copy, and updated by later ones
 }
 
 // Is calls errors.Is on Err, and records target if it matches.
@@ -75,9 +74,6 @@ func (r *Recorder) As(target any) bool {
 	}
 	if t := reflect.TypeOf(target).Elem(); found || t.Kind() == reflect.Interface {
 		r.types[t.String()] = found
-		if found {
-			r.targets = append(r.targets, t)
-		}
 	}
 	return found
 }
@@ -88,16 +84,10 @@ func (r *Recorder) As(target any) bool {
 var standardTargets = []error{context.Canceled, context.DeadlineExceeded, errors.ErrUnsupported, fs.ErrExist, fs.ErrNotExist, fs.ErrPermission}
 
 // Copy returns a copy of Err that includes the results of the Is and As calls recorded so far. After the first call, Copy returns nil
-// unless there are new results. If As has matched a type that the copy could not restore, Copy returns only the name of that type.
-func (r *Recorder) Copy() (_ *Error, unrestorable string) {
+// unless there are new results.
+func (r *Recorder) Copy() *Error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, t := range r.targets {
-		if !restorable(r.Err, t) {
-			return nil, t.String()
-		}
-	}
-	r.targets = nil
 	changed := r.copied == nil
 	if changed {
 		budget := maxErrors
@@ -111,18 +101,10 @@ func (r *Recorder) Copy() (_ *Error, unrestorable string) {
 		}
 	}
 	if r.matched = nil; !changed && maps.Equal(e.Types, r.types) {
-		return nil, ""
+		return nil
 	}
 	e.Types = maps.Clone(r.types)
-	return e, ""
-}
-
-// restorable reports whether errors.As can restore a value of type t from a copy of err.
-func restorable(err error, t reflect.Type) bool {
-	whole := true
-	e := copyTree(err, new(maxErrors))
-	e.prepare(func(string) { whole = false })
-	return errors.As(e, reflect.New(t).Interface()) && whole
+	return e
 }
 
 func shallowCopy(err error) *Error {

@@ -58,8 +58,7 @@ func TestCopyHasNoPrivateData(t *testing.T) {
 		{&apiError{cause: errors.New("timeout")}, true},
 	} {
 		c.err.Status = 402
-		copied, _ := (&Recorder{Err: fmt.Errorf("charge: %w", c.err)}).Copy()
-		text, err := json.Marshal(copied)
+		text, err := json.Marshal((&Recorder{Err: fmt.Errorf("charge: %w", c.err)}).Copy())
 		if err != nil || strings.Contains(string(text), "secret") {
 			t.Errorf("stored %s, error %v", text, err)
 		}

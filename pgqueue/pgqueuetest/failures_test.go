@@ -175,7 +175,8 @@ func TestStoredErrorOnTheLastAttempt(t *testing.T) {
 	}
 }
 
-// E8: if errors.As has matched a type that later runs could not restore, the attempt fails before the next step, sleep or wait.
+// E8: if errors.As asks for a type that cannot be restored from a step's stored error, the attempt fails. The step does not run again, and
+// the handler does not take the other branch.
 func TestErrorThatCannotBeRestored(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Addr: &net.TCPAddr{Port: 1}, Err: errDeclined}
 	for _, c := range []struct {
@@ -183,14 +184,14 @@ func TestErrorThatCannotBeRestored(t *testing.T) {
 		target any
 		want   string
 	}{
-		{refused, new(net.Error), "FAILED in 2: a a"},
-		{refused, new(*net.OpError), "FAILED in 2: a a"},
-		{privateError{token: "secret"}, new(privateError), "FAILED in 2: a a"},
+		{refused, new(net.Error), "FAILED in 2: a"},
+		{refused, new(*net.OpError), "FAILED in 2: a"},
+		{privateError{token: "secret"}, new(privateError), "FAILED in 2: a"},
 		{privateError{token: "refused"}, new(privateError), "SUCCESSFUL in 1: a matched"},
 		{privateError{Status: 402}, new(privateError), "SUCCESSFUL in 1: a matched"},
 		{refused, new(interface{ SQLState() string }), "SUCCESSFUL in 1: a other"},
 	} {
-		o := newScript(t, map[string][]error{"a": {c.err, c.err}}, func(s *script) error {
+		o := newScript(t, map[string][]error{"a": {c.err}}, func(s *script) error {
 			next := "other"
 			if errors.As(s.step("a"), c.target) {
 				next = "matched"
@@ -204,6 +205,16 @@ func TestErrorThatCannotBeRestored(t *testing.T) {
 			t.Errorf("%T: %v", c.target, o.Err)
 		}
 	}
+}
+
+// E8: a handler that finishes in its first run restores nothing, so it may branch on any type.
+func TestFallbackOnAnInterface(t *testing.T) {
+	newScript(t, map[string][]error{"a": {context.DeadlineExceeded}}, func(s *script) error {
+		if err := s.step("a"); !errors.As(err, new(net.Error)) {
+			return err
+		}
+		return s.step("fallback")
+	}).finish("SUCCESSFUL in 1: a fallback")
 }
 
 // E8: after a crash, errors.As cannot restore the timeout of step a. The step runs again if the handler returns its error, and whatever else
