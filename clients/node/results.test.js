@@ -34,6 +34,7 @@ const refused = [
 const accepted = [
   [() => new Response('ok'), null],
   [() => Promise.all([new Response('ok')]), [null]],
+  [() => Promise.allSettled([Promise.reject(new RangeError('full'))]), [{ status: 'rejected', reason: { name: 'RangeError', message: 'full' } }]],
   [() => [new Date(0), new Order(), new Nothing(), Object.create(null), new URL('a:b')], ['1970-01-01T00:00:00.000Z', { id: 1 }, {}, {}, 'a:b']],
 ];
 
@@ -66,4 +67,16 @@ test('progress and signals are not emptied', async () => {
   assert.throws(() => task.sendSignal('go', new Set([1])), /the Set into/);
   await assert.rejects(sendSignal(pool, 'go', new Set([1]), { taskId: task.id }), /the Set into/);
   assert.deepEqual(await rows('select from pgqueue.signal'), []);
+});
+
+test('TestTask accepts a client that has private fields or is frozen', async () => {
+  class Fake {
+    #count = 1;
+    query() {}
+    count() { return this.#count; }
+  }
+  for (const client of [new Fake(), Object.freeze({ query() {}, count: () => 1 })]) {
+    const handler = ({ steps }) => steps.transaction('a', (db) => db.query('select') ?? db.count());
+    assert.equal((await new TestTask(handler, null, { client }).run()).result, 1);
+  }
 });

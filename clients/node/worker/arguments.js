@@ -21,12 +21,12 @@ export class Encoded {
   }
 }
 
-/** @param {string} name @param {unknown} value @param {(value: unknown) => boolean} [isVoid] as for stringifyJson */
-export function asJson(name, value, isVoid) {
+/** @param {string} name @param {unknown} value @param {(value: any) => unknown} [convert] as for stringifyJson */
+export function asJson(name, value, convert) {
   if (value instanceof Encoded) return value.text;
   let text;
   try {
-    text = stringifyJson(value ?? null, isVoid);
+    text = stringifyJson(value ?? null, convert);
   } catch (error) {
     throw new InvalidArgumentError(`${name} cannot be encoded as JSON: ${error}`, { cause: error });
   }
@@ -37,20 +37,26 @@ export function asJson(name, value, isVoid) {
 
 /**
  * Encodes a result or the like. The database counts spaces too, so it may still reject it.
- * @param {string} name @param {unknown} value @param {(value: unknown) => boolean} [isVoid]
+ * @param {string} name @param {unknown} value @param {(value: any) => unknown} [convert]
  */
-export function asValue(name, value, isVoid) {
-  const text = asJson(name, value, isVoid);
+export function asValue(name, value, convert) {
+  const text = asJson(name, value, convert);
   const bytes = Buffer.byteLength(text);
   if (bytes > MAX_VALUE) throw new InvalidArgumentError(`${name} has ${bytes} bytes, at most ${MAX_VALUE} are allowed`);
   return text;
 }
 
 /**
- * Encodes the result of a handler or step. A function such as () => fetch(url) returns a Response without meaning to, so that becomes null.
- * @param {unknown} result
+ * Converts what a function returns without meaning to: the Response of () => fetch(url), and the errors of Promise.allSettled.
+ * @param {any} value
  */
-export const asResult = (result) => asValue('result', result, (value) => Object(value)[Symbol.toStringTag] === 'Response');
+function incidental(value) {
+  if (Object(value)[Symbol.toStringTag] === 'Response') return null;
+  return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
+}
+
+/** Encodes the result of a handler or step. @param {unknown} result */
+export const asResult = (result) => asValue('result', result, incidental);
 
 /** @param {string} name @param {unknown} value */
 export function asText(name, value) {

@@ -40,7 +40,14 @@ function watched(client, control) {
     }
     return client.query(...args);
   };
-  return typeof client.query === 'function' ? new Proxy(client, { get: (_, key) => (key === 'query' ? query : client[key]) }) : client;
+  if (typeof client.query !== 'function') return client;
+  // A method needs the client itself for its private fields. A proxy cannot replace the query of a frozen object.
+  const onClient = (/** @type {Function} */ method) => new Proxy(method, { apply: (_, __, args) => method.apply(client, args) });
+  const get = (/** @type {any} */ _, /** @type {string | symbol} */ key) => {
+    if (key === 'query') return query;
+    return typeof client[key] === 'function' && key !== 'constructor' ? onClient(client[key]) : client[key];
+  };
+  return new Proxy(Object.isFrozen(client) ? { __proto__: Object.getPrototypeOf(client), ...client } : client, { get });
 }
 
 export class MemoryStore {

@@ -176,3 +176,15 @@ class InHandlers(Queue):
                 self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
                 warned = any(repr(name) in line and "LATEST" in line for line in logs.output)
                 self.assertEqual((self.count(name), warned), (count, count == 1), name)
+
+
+class Page(list):
+    def __init__(self):
+        self.total = 0
+
+
+class Results(Queue):
+    def test_an_empty_container_of_a_library_is_stored(self):
+        run = TestTask(lambda task: task.steps.run("search", lambda _: {"issues": Page()})).run()
+        self.assertEqual((run.status, run.result), ("SUCCESSFUL", {"issues": []}))
+        self.assertEqual(TestTask(lambda _: Order(1)).run().status, "DISCARDED")

@@ -81,3 +81,21 @@ class StuckHandlers(Queue):
             self.eventually(lambda: not worker.health().running if times_out else "SUCC" in self.state(later_id))
         states = self.state(other_id), self.state(later_id)
         self.assertEqual(states, ("SUCCESSFUL 1", "READY 0" if times_out else "SUCCESSFUL 1"))
+
+    def test_a_blocked_event_loop_does_not_keep_the_worker(self):
+        self.settings = {"concurrency": 2, "lease": 6, "grace": 0.01, "shutdown": 0.001}
+        test_ended, started = threading.Event(), asyncio.Event()
+        self.addCleanup(test_ended.set)
+
+        async def blocking(_):
+            await started.wait()
+            test_ended.wait(2 * PATIENCE)
+
+        async def other(_):
+            started.set()
+            await asyncio.sleep(PATIENCE)
+
+        other_id = self.enqueue("other")
+        self.enqueue("blocking", timeout=1)
+        with self.assertRaisesRegex(RuntimeError, "stuck handlers"), self.working(blocking, other):
+            self.eventually(lambda: started.is_set() and self.state(other_id) == "READY 0")

@@ -45,7 +45,7 @@ def as_json(name: str, value: object, exponents: bool = False) -> str:
 
 
 def check_kept(name: str, value: object) -> None:
-    if loss := find_loss(value):
+    if loss := find_loss(value, is_result=name == "result"):
         raise InvalidArgumentError(f"{name} must be plain data, because JSON drops {loss}")
 
 

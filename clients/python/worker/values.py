@@ -4,6 +4,7 @@ import inspect
 import json
 import math
 from collections.abc import AsyncIterator, Collection, Iterator
+from dataclasses import is_dataclass
 from datetime import date
 from decimal import Decimal
 from functools import partial
@@ -102,13 +103,17 @@ def dump_scalar(value: object, exponents: bool) -> str:
     return str(value)
 
 
-def find_loss(value: object) -> str | None:
-    """Describes data that is missing from the JSON of value, which dumps() or Django must have accepted."""
+def find_loss(value: object, is_result: bool = False) -> str | None:
+    """Describes data that is missing from the JSON of value, which dumps() or Django must have accepted.
+
+    A result is often a library's response, whose containers have attributes, and are empty only in some calls.
+    """
     pending = [value]
     while pending:
         if not isinstance(value := pending.pop(), dict | list | tuple):
             continue
-        if not value and type(value).__dictoffset__ and any(is_data(*attribute) for attribute in vars(value).items()):
+        suspect = not value and type(value).__dictoffset__ and (not is_result or is_dataclass(value))
+        if suspect and any(is_data(*attribute) for attribute in vars(value).items()):
             return f"the attributes of a {type(value).__name__}"
         if isinstance(value, dict):
             keys = (key.decode() if isinstance(key, bytes) else key for key in value)  # as Django does
