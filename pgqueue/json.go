@@ -15,8 +15,9 @@ func hasNUL(s string) bool { return strings.IndexByte(s, 0) >= 0 }
 // checkJSON rejects JSON that PostgreSQL's jsonb cannot store: bad syntax, U+0000, lone surrogates, invalid UTF-8 and numbers outside the
 // range of the type numeric. The parameter what is the value's name in the error message.
 //
-// It also rejects values larger than maxJSONBytes, because sending one to the database would delay the other enqueues in the same batch.
-// The size counts each number with all its digits written out, as PostgreSQL prints it. For example, 1e131000 counts as 131,001 bytes.
+// It also rejects values that are nested too deeply or larger than maxJSONBytes, because sending one would delay the other enqueues in the
+// same batch. The size counts each number with all its digits written out, as PostgreSQL prints it. For example, 1e131000 counts as
+// 131,001 bytes.
 func checkJSON(what string, text json.RawMessage) error {
 	return checkJSONSize(what, text, maxJSONBytes)
 }
@@ -28,6 +29,9 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	}
 	if !utf8.Valid(text) {
 		return invalidArgument("%s is not valid UTF-8", what)
+	}
+	if len(text) > 2*jsonb.MaxDepth && jsonb.Depth(text) > jsonb.MaxDepth {
+		return invalidArgument("%s is nested more than %d levels deep", what, jsonb.MaxDepth)
 	}
 	if !json.Valid(text) {
 		return invalidArgument("%s is not valid JSON: %s", what, clip(text))

@@ -154,7 +154,7 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 			o.observe(failed[i], Successful)
 		default:
 			o.w.log.Warn("task stays successful despite an error, because its CompleteTx was committed",
-				"task", f.TaskID, "name", failed[i].Name, "error", failed[i].err)
+				"task", f.TaskID, "name", failed[i].Name, "error", failed[i].loggedError())
 			o.observe(failed[i], Successful)
 		}
 	}
@@ -188,7 +188,7 @@ func (o *outcomeWriter) report(r *run, f gen.Failure) {
 
 // failureAttributes describes a failed attempt for the log.
 func (r *run) failureAttributes() []any {
-	args := []any{"task", r.ID, "name", r.Name, "attempt", r.Attempt, "max_attempts", r.MaxAttempts, "error", r.err}
+	args := []any{"task", r.ID, "name", r.Name, "attempt", r.Attempt, "max_attempts", r.MaxAttempts, "error", r.loggedError()}
 	if kind := cmp.Or(errorType(r.err), r.panicType); kind != "" {
 		args = append(args, "error_type", kind)
 	}
@@ -219,7 +219,7 @@ func (o *outcomeWriter) snooze(ctx context.Context, snoozed []*run) (lost []uuid
 		var s snooze
 		errors.As(r.err, &s)
 		if errors.Is(r.err, ErrNoKey) {
-			o.w.log.Warn("task postponed, because it read a value for which this worker has no codec key", "task", r.ID, "name", r.Name, "error", r.err)
+			o.w.log.Warn("task postponed, because it read a value for which this worker has no codec key", "task", r.ID, "name", r.Name, "error", r.loggedError())
 		}
 		p.Delays = append(p.Delays, s.delay)
 	}

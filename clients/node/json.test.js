@@ -1,6 +1,7 @@
 // Tests that numbers are never rounded.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asValue } from './worker/arguments.js';
 import { LargeInteger, LongDecimal, parseJson, stringifyJson } from './worker/json.js';
 
 test('text survives decoding and encoding', () => {
@@ -33,4 +34,11 @@ test('a long decimal works in arithmetic', () => {
   const third = parseJson('0.33333333333333333333');
   assert.deepEqual([third * 3, third.toFixed(2), String(third)], [1, '0.33', '0.33333333333333333333']);
   assert.throws(() => new LongDecimal('1,2'), RangeError);
+});
+
+test('a result that is too large or too deep is not sent', () => {
+  const nested = (depth) => JSON.parse(`${'['.repeat(depth)}"\\"[["${']'.repeat(depth)}`);
+  assert.equal(asValue('result', nested(500)).length, 1006);
+  assert.throws(() => asValue('result', nested(501)), /result is nested more than 500 levels deep/);
+  assert.throws(() => asValue('result', 'x'.repeat(1 << 20)), /result has 1048578 bytes/);
 });

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strings"
 	"sync"
 	"time"
@@ -39,8 +40,13 @@ func (a *app) printJSON(v any) error {
 	var line strings.Builder
 	e := json.NewEncoder(&line)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return err
+	if e.Encode(v) != nil {
+		copied := reflect.New(reflect.TypeOf(v))
+		copied.Elem().Set(reflect.ValueOf(v))
+		quoteDeepValues(copied)
+		if err := e.Encode(copied.Interface()); err != nil {
+			return err
+		}
 	}
 	_, err := fmt.Fprint(a.out, jsonb.EscapeUnsafe(line.String()))
 	return err

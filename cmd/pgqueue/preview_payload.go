@@ -1,12 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
 
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 )
 
@@ -45,9 +45,8 @@ func describeLoss(change *bulk.PayloadChange) string {
 
 func (a *app) printExample(label string, payload json.RawMessage) {
 	const column, maxWidth = 10, 1500
-	var indented bytes.Buffer
-	if len(payload) > a.readingWidth()-column && len(payload) < maxWidth && json.Indent(&indented, payload, "", "  ") == nil {
-		payload = indented.Bytes()
+	if len(payload) > a.readingWidth()-column && len(payload) < maxWidth {
+		payload = []byte(jsonb.Indent(payload))
 	}
 	a.printf("  %-6s  %s\n", label, indent(a.fold(shorten(printable(string(payload)), maxWidth), column), column))
 }

@@ -20,6 +20,10 @@ type request map[string]json.RawMessage
 // originField is the field of an exported line that names its task. It is no part of a pgqueue.Request; see pgqueue.Client.Import.
 const originField = "origin"
 
+// maxFieldBytes limits the JSON of each field of a line, except the payload and metadata, before it is parsed. The longest valid fields
+// have 16 resource keys, which fit even if all their characters are escaped.
+const maxFieldBytes = 64 << 10
+
 // requestField describes one field of a request. name is the field's key in a line of JSON. With dashes instead of underscores, it is also
 // the name of the flag.
 type requestField struct {
@@ -120,6 +124,9 @@ func parseLine(line []byte) (request, error) {
 		if err := d.Decode(&value); err != nil {
 			return nil, err
 		}
+		if name != "payload" && name != "metadata" && len(value) > maxFieldBytes {
+			return nil, fmt.Errorf("%.100s: it has %d bytes, at most %d are allowed", name, len(value), maxFieldBytes)
+		}
 		if name, value, err = fromSQL(name, value); err != nil {
 			return nil, err
 		}
@@ -143,7 +150,7 @@ func unknownField(name string) error {
 	for i, m := range requestFields {
 		known[i] = m.name
 	}
-	return fmt.Errorf("unknown field %q; valid fields are %s", name, strings.Join(known, ", "))
+	return fmt.Errorf("unknown field %.100q; valid fields are %s", name, strings.Join(known, ", "))
 }
 
 // withDefaults returns the defaults, overridden by the fields of r.

@@ -42,7 +42,7 @@ func readCosts(value json.RawMessage) (map[string]int, error) {
 	for _, key := range slices.Sorted(maps.Keys(members)) {
 		cost, err := readInt(members[key])
 		if err != nil {
-			return nil, fmt.Errorf("%q: %w", key, err)
+			return nil, fmt.Errorf("%.100q: %w", key, err)
 		}
 		costs[key] = cost
 	}

@@ -83,7 +83,7 @@ func readKey(value json.RawMessage) (string, error) {
 	case !isNumber(value):
 		return readString(value)
 	case bytes.ContainsAny(value, ".eE"):
-		return "", fmt.Errorf("keys are compared as text, and %s may have been rounded or reformatted; write a string or an integer", value)
+		return "", fmt.Errorf("keys are compared as text, and %.100s may have been rounded or reformatted; write a string or an integer", value)
 	}
 	return string(value), nil
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"regexp"
 	"strings"
@@ -40,11 +39,7 @@ func pretty(text json.RawMessage) string {
 	if len(text) <= short {
 		return string(text)
 	}
-	var b bytes.Buffer
-	if err := json.Indent(&b, text, "", "  "); err != nil {
-		return string(text)
-	}
-	return b.String()
+	return jsonb.Indent(text)
 }
 
 func indent(text string, columns int) string {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -59,14 +60,18 @@ func FuzzPayload(f *testing.F) {
 			if h.rejectsJSON(t, string(text)) {
 				return
 			}
-			if size := Value[int](t, h.Pool, "select octet_length($1::text::jsonb::text)", string(text)); size > 1<<20 {
+			if jsonb.Depth(text) > jsonb.MaxDepth {
+				if !strings.Contains(err.Error(), "payload is nested more than 500 levels deep") {
+					t.Errorf("%.200q: the message is %.300s", text, err)
+				}
+			} else if size := Value[int](t, h.Pool, "select octet_length($1::text::jsonb::text)", string(text)); size > 1<<20 {
 				if !strings.Contains(err.Error(), fmt.Sprintf("payload has %d bytes, at most 1048576 are allowed", size)) &&
 					!strings.Contains(err.Error(), "more than the 1048576 bytes that are allowed") {
 					t.Errorf("%.200q: the message is %.300s", text, err)
 				}
 			} else if json.Valid(text) {
 				t.Errorf("%.200q: %.300s, and the database would have taken it", text, err)
-			} else if depth := strings.Count(string(text), "[") + strings.Count(string(text), "{"); depth <= 10000 {
+			} else {
 				t.Errorf("%.200q: no JSON for Go, and JSON for the database", text)
 			}
 			return

@@ -78,8 +78,8 @@ func cliMergeLosses(t *testing.T, bin string) {
 		}
 	}
 	// PostgreSQL can merge into a payload that is too deep for Go to compare.
-	id := Value[string](t, e.Pool, `select task_id::text
-		from pgqueue.enqueue('deep', ('{"a":' || repeat('[', 10001) || repeat(']', 10001) || '}')::jsonb)`)
+	id := Value[string](t, e.Pool, "select task_id::text from pgqueue.enqueue('deep')")
+	Exec(t, e.Pool, "update pgqueue.task_live set payload = $1::text::jsonb where name = 'deep'", deepJSON(10002))
 	prints(t, s, 0, `edit --merge {"b":1} `+id, "EDITED "+id+"\n", "warning: could not check")
 }
 

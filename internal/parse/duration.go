@@ -31,6 +31,9 @@ var (
 // Duration parses a duration in the format of Go (1h30m), PostgreSQL (90 minutes, 1 day 02:00:00) or ISO 8601 (PT90M). A day is 24 hours
 // and a week is 7 days. The result may be zero or negative.
 func Duration(text string) (time.Duration, error) {
+	if err := checkLength(text); err != nil {
+		return 0, err
+	}
 	d, err := readDuration(squeeze(text))
 	if err != nil {
 		return 0, withCause(fmt.Sprintf("%q is not a duration such as 500ms, 30s, 10m, 1h30m, 7d or 2w", text), err)

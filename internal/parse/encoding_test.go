@@ -16,7 +16,7 @@ func TestTextIsBounded(t *testing.T) {
 			t.Errorf("read %d of %d bytes, %v", len(text), size, err)
 		}
 	}
-	if _, err := Text(endless{}); err == nil || !strings.Contains(err.Error(), "256 MiB") {
+	if _, err := Text(endless{}); err == nil || !strings.Contains(err.Error(), "64 MiB") {
 		t.Errorf("an endless input gives %v", err)
 	}
 }

@@ -29,6 +29,15 @@ func withCause(expected string, cause error) error {
 	return fmt.Errorf("%s: %w", expected, cause)
 }
 
+// checkLength returns an error for text that is too long to be a time or a duration. Parsing takes much more memory than the text has.
+func checkLength(text string) error {
+	const maxBytes = 200
+	if size := len(strings.TrimSpace(text)); size > maxBytes {
+		return fmt.Errorf("it has %d bytes, at most %d are allowed", size, maxBytes)
+	}
+	return nil
+}
+
 // squeeze trims text and replaces each run of whitespace, including no-break spaces, with one space.
 func squeeze(text string) string { return strings.Join(strings.Fields(text), " ") }
 
@@ -36,7 +45,7 @@ func squeeze(text string) string { return strings.Join(strings.Fields(text), " "
 func ID(text string) (uuid.UUID, error) {
 	id, err := uuid.Parse(strings.TrimSpace(text))
 	if err != nil {
-		return uuid.Nil, fmt.Errorf("%q is not a task ID such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", text)
+		return uuid.Nil, fmt.Errorf("%.100q is not a task ID such as 0197e2c4-5f1a-7b3c-8d2e-9f0a1b2c3d4e", text)
 	}
 	return id, nil
 }

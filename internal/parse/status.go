@@ -43,7 +43,7 @@ func Status[T ~string](text string, known []T) (T, error) {
 	if i >= 0 {
 		return known[i], nil
 	}
-	err := fmt.Errorf("unknown state %q, expected one of %s", text, strings.Join(names, ", "))
+	err := fmt.Errorf("unknown state %.100q, expected one of %s", text, strings.Join(names, ", "))
 	if meanings, ok := ambiguousStatuses[word]; ok {
 		err = fmt.Errorf("%w: it could mean %s", err, meanings)
 	}

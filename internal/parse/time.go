@@ -26,6 +26,9 @@ var (
 // Time parses a date and time that includes a time zone. It accepts RFC 3339 and the formats that pgqueue, psql, Go and date(1) print. The
 // zone can be any that [Zone] accepts, or the abbreviation of the local time zone.
 func Time(text string) (time.Time, error) {
+	if err := checkLength(text); err != nil {
+		return time.Time{}, err
+	}
 	at, err := readTime(squeeze(text), time.Local, false)
 	if err != nil {
 		return time.Time{}, withCause(`it must be a time with its zone, such as "2030-01-31T09:00:00Z"`, err)
@@ -63,6 +66,9 @@ func (m Moment) From(now time.Time) time.Time {
 // read in the zone given by local, and a bare date is the start of that day.
 func TimeOrAge(text string, local *time.Location) (Moment, error) {
 	const expected = "it must be an age such as 30m, 2h or 7d, or a time such as 2030-01-31 or 2030-01-31T09:00:00Z"
+	if err := checkLength(text); err != nil {
+		return Moment{}, err
+	}
 	text = squeeze(text)
 	if timeOfDay.MatchString(text) {
 		return Moment{}, withCause(expected, fmt.Errorf(`%s could be a time of day or an age; add a date or "ago"`, text))

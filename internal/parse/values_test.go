@@ -152,3 +152,18 @@ func FuzzDurationStatusZone(f *testing.F) {
 		}
 	})
 }
+
+func TestLongValues(t *testing.T) {
+	if got, err := Duration(" " + strings.Repeat("1s", 100) + " "); err != nil || got != 100*time.Second {
+		t.Errorf("a duration of 200 bytes gives %v, %v", got, err)
+	}
+	long := strings.Repeat("1s", 101)
+	_, duration := Duration(long)
+	_, at := Time(long)
+	_, age := TimeOrAge(long, time.UTC)
+	for _, err := range []error{duration, at, age} {
+		if fmt.Sprint(err) != "it has 202 bytes, at most 200 are allowed" {
+			t.Errorf("the error is %v", err)
+		}
+	}
+}

@@ -59,7 +59,7 @@ func Zone(text string) (*time.Location, error) {
 			return zone, nil
 		}
 	}
-	return nil, fmt.Errorf("zone %q is unknown or has several meanings; use an offset such as +01:00 or a region such as Europe/Berlin", text)
+	return nil, fmt.Errorf("zone %.100q is unknown or has several meanings; use an offset such as +01:00 or a region such as Europe/Berlin", text)
 }
 
 func ianaCase(upper string) string {

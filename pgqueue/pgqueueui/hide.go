@@ -9,6 +9,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/envelope"
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -54,7 +55,7 @@ func (s *Handler) editablePayload(what action, payload json.RawMessage) (string,
 	if what.Name == "edit" && envelope.Is(payload) {
 		return "", errEncoded
 	}
-	if s.placeholder("payload", payload) != "" {
+	if s.placeholder("payload", payload) != "" || jsonb.Depth(payload) > jsonb.MaxDepth { // the latter could not be sent back
 		return "", nil
 	}
 	return indented(payload), nil

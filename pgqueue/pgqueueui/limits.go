@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -145,7 +144,7 @@ func field[T any](form url.Values, name string, read func(string) (T, error)) (*
 	}
 	value, err := read(form.Get(name))
 	if err != nil {
-		return nil, userError{http.StatusBadRequest, "Invalid value " + strconv.Quote(form.Get(name)) + " for " + name + ": " + err.Error() + "."}
+		return nil, userError{http.StatusBadRequest, fmt.Sprintf("Invalid value %.100q for %s: %v.", form.Get(name), name, err)}
 	}
 	return &value, nil
 }

@@ -1,13 +1,14 @@
 // Checks and encodes arguments. A value that the server cannot parse would abort the caller's transaction.
 import { inspect } from 'node:util';
 import { InvalidArgumentError, InvalidKeyError, InvalidWindowError } from './errors.js';
-import { stringifyJson } from './json.js';
+import { nesting, stringifyJson } from './json.js';
 import { interval } from './time.js';
 
 /** @typedef {keyof typeof ENCODERS} SqlType */
 /** @typedef {[name: string, type: SqlType, value: unknown]} Argument */
 
 const MAX_VALUE = 1 << 20;
+const MAX_NESTING = 500;
 const NOT_JSON = /(?<!\\)(?:\\\\)*\\u(?:0000|d[89a-f])/; // JSON.stringify escapes only lone surrogates
 
 /** @param {string} name @param {unknown} value @param {string} expected */
@@ -43,6 +44,9 @@ export function asValue(name, value, convert) {
   const text = asJson(name, value, convert);
   const bytes = Buffer.byteLength(text);
   if (bytes > MAX_VALUE) throw new InvalidArgumentError(`${name} has ${bytes} bytes, at most ${MAX_VALUE} are allowed`);
+  if (bytes > 2 * MAX_NESTING && nesting(text) > MAX_NESTING) {
+    throw new InvalidArgumentError(`${name} is nested more than ${MAX_NESTING} levels deep`);
+  }
   return text;
 }
 

@@ -125,3 +125,16 @@ export function stringifyJson(value, convert) {
     return exact || typeof converted === 'bigint' ? `${MARK}${exact ?? converted}` : converted;
   })?.replace(MARKED, '$1');
 }
+
+/** Returns the greatest number of arrays and objects that enclose each other. @param {string} text JSON */
+export function nesting(text) {
+  let deepest = 0;
+  for (let i = 0, depth = 0, inString = false; i < text.length; i++) {
+    const character = text[i];
+    if (character === '\\') i++;
+    else if (character === '"') inString = !inString;
+    else if (!inString && (character === '[' || character === '{')) deepest = Math.max(deepest, ++depth);
+    else if (!inString && (character === ']' || character === '}')) depth--;
+  }
+  return deepest;
+}

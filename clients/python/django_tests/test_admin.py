@@ -33,6 +33,14 @@ class Admin(AdminCase):
         )
         self.assertNotContains(second, 'href="?before')
 
+    def test_deeply_nested_payload(self) -> None:
+        task_id = tasks.echo.enqueue().id
+        payload = '{"$pgqueue": ' + "[" * 10_001 + "]" * 10_001 + "}"
+        sql("update pgqueue.task_live set payload = %s::text::jsonb where id = %s", payload, task_id)
+        self.assertEqual(self.listed(), [task_id])
+        self.assertContains(self.client.get(f"{TASKS}{task_id}/change/"), "[" * 100)
+        self.assertIn(payload, manage("pgqueue_tasks", task_id))
+
     def test_bad_input(self) -> None:
         for query in "status=typo", "q=%00", "queue=%00", "backend=typo":
             self.assertContains(self.client.get(f"{TASKS}?{query}"), "errornote")

@@ -12,6 +12,7 @@ from .errors import InvalidArgumentError, InvalidWindowError
 from .times import interval, to_seconds
 from .values import Encoded, dumps, find_loss
 
+MAX_VALUE = 1 << 20  # bytes of JSON
 NOT_TEXT = re.compile(r"[\x00\ud800-\udfff]")
 NOT_JSON = re.compile(r"(?<!\\)(?:\\\\)*\\u0000|[\ud800-\udfff]")
 CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
@@ -41,6 +42,14 @@ def as_json(name: str, value: object, exponents: bool = False) -> str:
     if NOT_JSON.search(text):
         raise InvalidArgumentError(f"{name} contains NUL or a lone surrogate, which PostgreSQL cannot store")
     check_kept(name, value)
+    return text
+
+
+def as_value(name: str, value: object) -> str:
+    """Encodes a result or the like. A much larger one could exhaust the server's memory, which looks like an outage."""
+    text = as_json(name, value)
+    if (size := len(text.encode())) > MAX_VALUE:
+        raise InvalidArgumentError(f"{name} has {size} bytes, at most {MAX_VALUE} are allowed")
     return text
 
 

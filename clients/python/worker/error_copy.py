@@ -9,13 +9,14 @@ from .values import loads
 
 log = logging.getLogger("pgqueue")
 
+MAX_ERROR = 65536  # the characters that the database stores of an attempt's error
 MAX_MESSAGE = 2000
 MAX_FIELDS = 4000  # characters of JSON, for the attributes of one exception
 MAX_CAUSES = 4
 NATIVE_FIELDS = ("errno", "strerror", "filename", "pgcode", "pgerror")  # of OSError and psycopg2, and not in vars()
 
 
-def storable(text: str, limit: int = 65536) -> str:
+def storable(text: str, limit: int = MAX_ERROR) -> str:
     """PostgreSQL text cannot hold NUL or lone surrogates."""
     return text[:limit].replace("\0", "\\0").encode(errors="backslashreplace").decode()
 

@@ -1,8 +1,9 @@
 """Logs failures. Each final one gets one record at ERROR, which is the level that error trackers report."""
 
 import logging
+import traceback
 
-from .error_copy import message_of, storable
+from .error_copy import MAX_ERROR, message_of, storable
 from .errors import Cancelled, Discard
 from .fields import TaskFields
 from .outcome import UnstorableResult
@@ -23,7 +24,21 @@ def log_failure(task: TaskFields, error: BaseException, completed: bool, final_l
         level, when = final_level, "permanently " + when
     summary = ": ".join(filter(None, [type(error).__name__, storable(message_of(error))]))
     details = type(error), error, error.__traceback__  # logging would overlook an exception that is false
-    log.log(level, "task %s (%s) failed %s: %s", task.id, task.name, when, summary, exc_info=details)
+    if oversized := has_long_message(error):  # logging would print all of it with the traceback
+        summary += "\n" + storable("".join(traceback.format_tb(error.__traceback__)))
+    exc_info = None if oversized else details
+    log.log(level, "task %s (%s) failed %s: %s", task.id, task.name, when, summary, exc_info=exc_info)
+
+
+def has_long_message(error: BaseException | None) -> bool:
+    """Whether the error, or one that has led to it, has more text than the database stores."""
+    seen = set()
+    while error is not None and id(error) not in seen:
+        if len(message_of(error)) > MAX_ERROR:
+            return True
+        seen.add(id(error))
+        error = error.__context__ if error.__cause__ is None else error.__cause__
+    return False
 
 
 def log_lost(count: int) -> None:

@@ -15,12 +15,9 @@ from .completion import check_transaction
 from .drivers import Cursor
 from .errors import Discard, InvalidArgumentError, Snooze, Stopped
 from .lent_transaction import LentTransaction
-from .outcome import UnstorableResult
 from .session import Operation
 from .store import Recorded
 from .values import dumps, loads
-
-MAX_VALUE = 1 << 20  # bytes of JSON
 
 
 @dataclass
@@ -100,11 +97,8 @@ class MemoryStore:
 
     def record(self, result: str | None, error: BaseException | None) -> Recorded:
         if error is None:
-            try:
-                self._complete(result)
-                return "SUCCESSFUL", None
-            except InvalidArgumentError as rejection:
-                error = UnstorableResult("the handler", rejection)
+            self._complete(result)
+            return "SUCCESSFUL", None
         if isinstance(error, Discard):
             return "DISCARDED", error
         if not isinstance(error, Snooze):
@@ -127,13 +121,13 @@ class MemoryStore:
         """No other worker can take the task."""
 
     def _complete(self, result: str | None) -> None:
-        self.result = storable(result)
+        self.result = result
 
     def _report_usage(self, usage: str) -> None:
         self.usage |= loads(usage)
 
     def _set_progress(self, progress: str) -> Row:
-        self.progress = storable(progress)
+        self.progress = progress
         return Row(r="OK")
 
     def _get_checkpoint(self, errors: bool = False) -> Row:
@@ -142,7 +136,7 @@ class MemoryStore:
         return Row(generation=self._generation, steps=dumps(steps), progress=self.progress)
 
     def _save_step(self, name: str, result: str) -> Row:
-        self._save(name, kind="STEP", state="DONE", result=loads(storable(result)))
+        self._save(name, kind="STEP", state="DONE", result=loads(result))
         return Row(created=True, result=result)
 
     def _save_step_error(self, name: str, error: str) -> None:
@@ -207,9 +201,3 @@ class MemoryStore:
         self.settle()
         wait = {"state": step["state"], "value": step["result"], "signal": step.get("signals", [name])[0]}
         return Row(wait=dumps(wait), delay=step["deadline"] - self.now)
-
-
-def storable(text: str | None) -> str | None:
-    if text and (size := len(text.encode())) > MAX_VALUE:
-        raise InvalidArgumentError(f"the value has {size} bytes, at most {MAX_VALUE} are allowed")
-    return text

@@ -2,7 +2,7 @@
 
 import traceback
 
-from .arguments import as_json
+from .arguments import as_value
 from .error_copy import message_of, storable
 from .errors import Discard, RetryAfter, Snooze
 from .notices import warn_once
@@ -24,7 +24,7 @@ class UnstorableResult(Discard):
 
 def encode_result(result: object) -> str | None:
     try:
-        return None if result is None else as_json("result", result)
+        return None if result is None else as_value("result", result)
     except Exception as error:
         raise UnstorableResult("the handler", error) from error
 

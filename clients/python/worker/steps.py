@@ -13,7 +13,7 @@ from typing import Any, Protocol
 from uuid import UUID, uuid5
 
 from . import branch, error_copy
-from .arguments import as_interval, as_json, as_step_name, as_texts, invalid
+from .arguments import as_interval, as_json, as_step_name, as_texts, as_value, invalid
 from .caller import Caller
 from .children import Children
 from .drivers import Cursor
@@ -312,7 +312,7 @@ class Steps:
         if inspect.iscoroutine(result):
             result.close()
             raise TypeError(f"step {name!r} did not run: outside an async handler, async functions are not supported")
-        args: dict[str, object] = {"name": name, "result": as_json("result", result)}
+        args: dict[str, object] = {"name": name, "result": as_value("result", result)}
         return self._task._call("save_step", args, "created, result::text")
 
     def _save_failures(self) -> None:

@@ -25,7 +25,7 @@ begin
 	end loop;
 	raise exception using errcode = '42501',
 		message = format('role %s may not call pgqueue.%s in %s', to_jsonb(v_caller::text), p_function,
-			coalesce('namespace ' || to_jsonb(p_namespace)::text, 'all namespaces')),
+			coalesce('namespace ' || pgqueue._excerpt(to_jsonb(p_namespace)), 'all namespaces')),
 		hint = 'The role needs a grant, even when it calls through another role''s function. Grants are listed in pgqueue.role_grant.';
 end
 $$;

@@ -10,7 +10,7 @@ begin
 	if p_role_name is null then
 		raise exception using errcode = '22004', message = 'role_name is required';
 	elsif not exists (select from pg_roles r where r.rolname = p_role_name) then
-		raise exception using errcode = '42704', message = format('there is no role %s', to_jsonb(p_role_name)),
+		raise exception using errcode = '42704', message = format('there is no role %s', pgqueue._excerpt(to_jsonb(p_role_name))),
 			hint = 'Create it first: create role ... login';
 	elsif pgqueue._name_error('namespace', p_namespace, 48) is not null and p_namespace is not null then
 		raise exception using errcode = '22023', message = pgqueue._name_error('namespace', p_namespace, 48);

@@ -14,6 +14,6 @@ begin
 		window same_task as (partition by o.id order by i.ordinal)
 		order by i.ordinal);
 exception when data_exception then
-	raise exception using errcode = '22023', message = 'an item''s origin is not as export_tasks returns it: ' || sqlerrm;
+	raise exception using errcode = '22023', message = 'an item''s origin is not as export_tasks returns it: ' || left(sqlerrm, 300);
 end
 $$;

@@ -14,7 +14,7 @@ begin
 		return array(select n from unnest(p_task_names) with ordinality u (n, ordinal) where n <> all (p_batch_names) order by ordinal);
 	elsif (p_batch_of = any (p_batch_names)) is not true then
 		raise exception using errcode = '22023',
-			message = format('batch_of is %s, it must be one of the lease''s batch_names', to_jsonb(p_batch_of));
+			message = format('batch_of is %s, it must be one of the lease''s batch_names', pgqueue._excerpt(to_jsonb(p_batch_of)));
 	elsif p_batch_wait not between interval '0' and interval '1 day' then
 		raise exception using errcode = '22023', message = format('batch_wait is %s, it must be from 0 to 1 day', p_batch_wait);
 	end if;

@@ -30,7 +30,7 @@ begin
 	if not found then
 		raise exception using errcode = '22023',
 			message = format('task %s has no declared active_key_selector, so no keys can be made for its tasks',
-				to_jsonb(adopt_pending.task_name)),
+				pgqueue._excerpt(to_jsonb(adopt_pending.task_name))),
 			hint = 'Declare one with pgqueue.declare_task().';
 	end if;
 	select array_agg(k.id), array_agg(k.key), array_agg(case when e.error is null then pgqueue._lock_key(v_key_name, k.key) end),

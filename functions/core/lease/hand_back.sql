@@ -18,10 +18,7 @@ declare
 	v_ids uuid[];
 	v_queues text[];
 begin
-	if cardinality(hand_back.task_ids) is distinct from cardinality(hand_back.lease_numbers) then
-		raise exception using errcode = '22023', message = format('task_ids has %s elements and lease_numbers %s, they must agree',
-			coalesce(cardinality(hand_back.task_ids), 0), coalesce(cardinality(hand_back.lease_numbers), 0));
-	end if;
+	perform pgqueue._check_held_tasks(hand_back.task_ids, hand_back.lease_numbers);
 	if not hand_back.wait then
 		v_lock_timeout := pgqueue._swap_lock_timeout('100ms');
 	end if;

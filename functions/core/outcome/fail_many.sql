@@ -30,7 +30,9 @@ declare
 begin
 	if v_count <> cardinality(fail_many.lease_numbers) or v_count <> cardinality(fail_many.errors)
 		or v_count <> cardinality(fail_many.error_types) or v_count <> cardinality(fail_many.error_traces)
-		or v_count <> cardinality(fail_many.retry_after) or v_count <> cardinality(fail_many.discard) then
+		or v_count <> cardinality(fail_many.retry_after) or v_count <> cardinality(fail_many.discard)
+		or v_count > {{ template "max held tasks" }} then
+		perform pgqueue._check_id_count('task_ids', fail_many.task_ids, {{ template "max held tasks" }});
 		raise exception using errcode = '22023', message = format(
 			'the arrays must have one length: task_ids has %s elements, lease_numbers %s, errors %s, error_types %s, error_traces %s, '
 			'retry_after %s, discard %s',

@@ -14,10 +14,7 @@ declare
 	v_namespace text := pgqueue._authorized('list_locked', list_locked.namespace);
 	v_locked uuid[];
 begin
-	if cardinality(list_locked.task_ids) is distinct from cardinality(list_locked.lease_numbers) then
-		raise exception using errcode = '22023', message = format('task_ids has %s elements and lease_numbers %s, they must agree',
-			coalesce(cardinality(list_locked.task_ids), 0), coalesce(cardinality(list_locked.lease_numbers), 0));
-	end if;
+	perform pgqueue._check_held_tasks(list_locked.task_ids, list_locked.lease_numbers);
 	begin
 		select array_agg(i.id) into v_locked
 		from unnest(list_locked.task_ids, list_locked.lease_numbers) i (id, number)

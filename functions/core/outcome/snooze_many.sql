@@ -23,6 +23,7 @@ declare
 	v_end record;
 	v_lock_timeout text;
 begin
+	perform pgqueue._check_id_count('task_ids', snooze_many.task_ids, {{ template "max held tasks" }});
 	select format('task %s, lease_number %s: delay is %s; all must be given, and the delay not negative',
 		coalesce(u.id::text, 'null'), coalesce(u.number::text, 'null'), coalesce(u.delay::text, 'null'))
 	into v_error

@@ -1,4 +1,4 @@
--- Whether the text form of a JSON value has at most p_max_bytes. Returns null if p_value is SQL NULL.
+-- Whether a JSON value passes _size_error with the limit p_max_bytes. Returns null if p_value is SQL NULL.
 --
 -- A number such as 1e100000 is short as jsonb but huge as text, so converting a value with many such numbers to text is expensive. A value
 -- of more than 4000 bytes as jsonb is therefore passed to _size_error, which checks for these numbers first. A smaller value cannot hold

@@ -32,7 +32,7 @@ begin
 		when v_wrong.ordinal is null then null
 		when v_wrong.key = '' and jsonb_typeof(p_items -> (v_wrong.ordinal - 1)::integer) <> 'object' then
 			format('item %s is not an object', v_wrong.ordinal)
-		when v_wrong.type is null then format('item %s has an unknown field %s', v_wrong.ordinal, to_jsonb(v_wrong.key))
+		when v_wrong.type is null then format('item %s has an unknown field %s', v_wrong.ordinal, pgqueue._excerpt(to_jsonb(v_wrong.key)))
 		when v_wrong.type = 'number' then
 			format('item %s: %s is %s, it must be a whole number', v_wrong.ordinal, v_wrong.key, pgqueue._excerpt(v_wrong.value))
 		else format('item %s: %s is %s, it must be a JSON %s', v_wrong.ordinal, v_wrong.key, pgqueue._excerpt(v_wrong.value), v_wrong.type)

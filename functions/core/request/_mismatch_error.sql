@@ -7,7 +7,7 @@ stable
 parallel safe
 as $$
 select pgqueue._error_receipt('PQ003',
-	format('uniqueness_key_mismatch: %s of task %s is %s, its type declares %s', p_what, to_jsonb(p_task_name), to_jsonb(p_given),
-		to_jsonb(p_declared)),
+	format('uniqueness_key_mismatch: %s of task %s is %s, its type declares %s', p_what, to_jsonb(p_task_name),
+		pgqueue._excerpt(to_jsonb(p_given)), to_jsonb(p_declared)),
 	jsonb_build_object('what', p_what, 'given', p_given, 'declared', p_declared))
 $$;

@@ -11,7 +11,7 @@ begin
 	return jsonb_populate_record(r, p_item || jsonb_build_object('ordinal', p_ordinal));
 exception when data_exception then
 	r.ordinal := p_ordinal;
-	r.refusal := pgqueue._error_receipt('22023', sqlerrm);
+	r.refusal := pgqueue._error_receipt('22023', left(sqlerrm, 300)); -- the message repeats the value
 	return r;
 end
 $$;

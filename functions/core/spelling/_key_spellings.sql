@@ -22,7 +22,8 @@ begin
 		v_escaped := pgqueue._escapings(v_template, p_key, case when v_plain is null then 200000 else 100 end);
 		if v_escaped is null and v_plain is null then
 			raise warning using
-				message = format('%s %s has too many separators to look for its escaped spellings', p_what, to_jsonb(p_key)),
+				message = format('%s %s has too many separators to look for its escaped spellings', p_what,
+					pgqueue._excerpt(to_jsonb(p_key))),
 				hint = 'Pass the key with its backslashes, as the task shows it.';
 		end if;
 		v_keys := v_keys || array_remove(array_remove(array_append(v_escaped, v_plain), null), p_key);

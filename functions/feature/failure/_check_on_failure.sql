@@ -29,7 +29,8 @@ begin
 		select y.on_failure into v_next from pgqueue.task_type y where y.namespace = p_namespace and y.name = v_chain[cardinality(v_chain)];
 		if not found then
 			raise exception using errcode = '22023',
-				message = format('on_failure is %s, which is not a declared task type', to_jsonb(v_chain[cardinality(v_chain)])),
+				message = format('on_failure is %s, which is not a declared task type',
+					pgqueue._excerpt(to_jsonb(v_chain[cardinality(v_chain)]))),
 				hint = 'Declare it first with pgqueue.declare_task().';
 		end if;
 	end loop;

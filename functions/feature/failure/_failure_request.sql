@@ -31,8 +31,10 @@ begin
 	v_type.max_payload_bytes := coalesce(v_type.max_payload_bytes, v_no_limit);
 	begin
 		steps := pgqueue._step_results(p_namespace, p_failed_id);
-		request := pgqueue._resolve(p_namespace, pgqueue._new_request(p_task_name, v_failed.payload, p_metadata => v_failed.metadata,
-			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end), v_type);
+		request := pgqueue._new_request(p_task_name, v_failed.payload, p_metadata => v_failed.metadata,
+			p_fairness_key => case when v_type.fairness_key is null then v_failed.fairness_key end);
+		request.resolved := true; -- in advance, see _argument_error
+		request := pgqueue._resolve(p_namespace, request, v_type);
 		error := (request.refusal).error_message;
 	exception when data_exception or undefined_object or program_limit_exceeded then
 		-- undefined_object is caught because the type derives keys from the payload with JSON paths. PostgreSQL raises that error if such a

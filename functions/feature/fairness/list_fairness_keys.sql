@@ -20,7 +20,7 @@ begin
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be from 1 to 1000', v_max);
 	elsif list_fairness_keys.order_by not in ('backlog', 'wait') then
 		raise exception using errcode = '22023',
-			message = format('order_by is %s, it must be backlog or wait', to_jsonb(list_fairness_keys.order_by));
+			message = format('order_by is %s, it must be backlog or wait', pgqueue._excerpt(to_jsonb(list_fairness_keys.order_by)));
 	end if;
 	return query
 	with pending as (

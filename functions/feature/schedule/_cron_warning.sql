@@ -24,6 +24,7 @@ begin
 	where substring(i.item from '/([0-9]{1,4})$')::integer > f.size;
 	return nullif(concat_ws(' ', v_steps || ' For a fixed interval, use @every.',
 		case when lower(v_zone collate "C") <> lower(v_parts[1] collate "C") then
-			format('Zone %s has no effect, because the expression sets %s.', to_jsonb(v_zone), to_jsonb(v_parts[1])) end), '');
+			format('Zone %s has no effect, because the expression sets %s.', pgqueue._excerpt(to_jsonb(v_zone)), to_jsonb(v_parts[1])) end),
+				'');
 end
 $$;

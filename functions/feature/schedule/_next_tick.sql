@@ -47,7 +47,7 @@ begin
 		-- Check the zone's form here, because PostgreSQL is too lenient: it reads an abbreviation as a fixed UTC offset, and accepts almost
 		-- any text with a digit as a POSIX time zone. The list above holds the accepted region names that have no slash.
 		raise exception using errcode = '22023',
-			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', to_jsonb(v_zone)),
+			message = format('zone is %s, it must be a region such as Europe/Berlin, or UTC', pgqueue._excerpt(to_jsonb(v_zone))),
 			hint = 'An abbreviation or offset does not say whether to follow daylight saving time.';
 	end if;
 	v_minutes := pgqueue._cron_field('minute', v_fields[1], 0, 59);

@@ -4,7 +4,8 @@ returns void
 language plpgsql
 as $$
 begin
-	raise exception using errcode = 'PQ009', message = format('there is no schedule %s', coalesce(to_jsonb(p_name)::text, 'null')),
+	raise exception using errcode = 'PQ009', message = format('there is no schedule %s', coalesce(pgqueue._excerpt(to_jsonb(p_name)),
+		'null')),
 		hint = 'List schedules with pgqueue.list_schedules().';
 end
 $$;

@@ -14,10 +14,7 @@ declare
 	v_namespace text := pgqueue._authorized('guard_many', guard_many.namespace);
 	v_held uuid[];
 begin
-	if cardinality(guard_many.task_ids) is distinct from cardinality(guard_many.lease_numbers) then
-		raise exception using errcode = '22023', message = format('task_ids has %s elements and lease_numbers %s, they must agree',
-			coalesce(cardinality(guard_many.task_ids), 0), coalesce(cardinality(guard_many.lease_numbers), 0));
-	end if;
+	perform pgqueue._check_held_tasks(guard_many.task_ids, guard_many.lease_numbers);
 	select array_agg(u.id) into v_held
 	from (select i.id, i.number from unnest(guard_many.task_ids, guard_many.lease_numbers) i (id, number) order by i.id) u
 	cross join lateral (

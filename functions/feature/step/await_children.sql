@@ -29,14 +29,15 @@ begin
 	if not found then
 		perform pgqueue._lock_for_steps(v_namespace, await_children.task_id, await_children.lease_number);
 		raise exception using errcode = '22023',
-			message = format('children is %s, but spawn_children has not been called with that name', to_jsonb(await_children.children));
+			message = format('children is %s, but spawn_children has not been called with that name',
+				pgqueue._excerpt(to_jsonb(await_children.children)));
 	end if;
 	v_wait := pgqueue._await(v_namespace, await_children.task_id, await_children.lease_number, await_children.name, 'CHILD_WAIT',
 		await_children.timeout, p_group_id => v_group_id, p_until => coalesce(await_children.until, 'ALL'));
 	if v_wait.state = 'WAITING' and not pgqueue._untangle(v_namespace, array[await_children.task_id], null) then
 		raise exception using errcode = '22023', message = format(
 			'task %s cannot wait for the children %s, which are held up in a sequence by a task that needs them: use another sequence_key',
-			await_children.task_id, to_jsonb(await_children.children));
+			await_children.task_id, pgqueue._excerpt(to_jsonb(await_children.children)));
 	end if;
 	return row(v_wait.state, null, v_wait.delay)::pgqueue.wait_result;
 end

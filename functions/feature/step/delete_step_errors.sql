@@ -16,6 +16,7 @@ declare
 	v_deleted integer;
 	v_reopened integer;
 begin
+	perform pgqueue._check_id_count('names', delete_step_errors.names, 250000);
 	perform pgqueue._lock_for_steps(v_namespace, delete_step_errors.task_id, delete_step_errors.lease_number);
 	delete from pgqueue.step s
 	where s.namespace = v_namespace and s.task_id = delete_step_errors.task_id and s.state = 'FAILED'

@@ -16,9 +16,13 @@ declare
 	v_now timestamptz := pgqueue._now();
 	v_value jsonb := coalesce(explain_signal.value, 'null');
 	v_awaited text[] := pgqueue._awaited_signals(v_namespace, explain_signal.task_id, v_now);
+	v_error constant text := pgqueue._size_error('value', v_value);
 	v_generation uuid;
 	v_stored jsonb;
 begin
+	if v_error is not null then
+		raise exception using errcode = '22023', message = v_error;
+	end if;
 	select {{ template "signal generation" "t" }} into v_generation
 	from pgqueue.task t
 	where t.namespace = v_namespace and t.id = explain_signal.task_id;
@@ -39,4 +43,4 @@ end
 $$;
 comment on function pgqueue.explain_signal is
 'Explains the result of send_signal: whether the stored signal of this name has another value, whether the wait for it has timed out, and which signals the task still waits for, which reveals a misspelled name. Returns no row for an unknown task.
-name, value: as passed to send_signal. namespace: default ''default''.';
+name, value: as passed to send_signal. namespace: default ''default''. Errors: 22023 the value is too large or nested too deeply.';

@@ -26,7 +26,7 @@ begin
 		if not found then
 			raise exception using errcode = '22023',
 				message = format('as_of is %s, but the task has no wait for children with that name that has ended',
-					to_jsonb(list_children.as_of));
+					pgqueue._excerpt(to_jsonb(list_children.as_of)));
 		end if;
 	end if;
 	for v_step in

@@ -7,7 +7,7 @@ as $$
 begin
 	if (p_kind = any ('{type,schedule,owner,scope,weight,retention}')) is not true then
 		raise exception using errcode = '22023',
-			message = format('kind is %L, it must be type, schedule, owner, scope, weight or retention', p_kind);
+			message = format('kind is %L, it must be type, schedule, owner, scope, weight or retention', left(p_kind, 100));
 	end if;
 end
 $$;

@@ -20,7 +20,8 @@ begin
 	for no key update;
 	if d.release is null or pgqueue._is_withdrawn(v_namespace, d.release) then
 		raise exception using errcode = 'PQ009',
-			message = format('no current release has declared %s %s', restore_declaration.kind, to_jsonb(restore_declaration.name));
+			message = format('no current release has declared %s %s', restore_declaration.kind,
+				pgqueue._excerpt(to_jsonb(restore_declaration.name)));
 	end if;
 	update pgqueue.declaration o set overridden_by = null where o.namespace = v_namespace and o.name = d.name and o.kind = d.kind;
 	perform pgqueue._replay_declaration(d, d.release);

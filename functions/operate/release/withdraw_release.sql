@@ -25,7 +25,7 @@ begin
 	for no key update;
 	if not found then
 		raise exception using errcode = 'PQ009',
-			message = format('release %s has declared nothing in namespace %s', v_key, to_jsonb(v_namespace));
+			message = format('release %s has declared nothing in namespace %s', v_key, pgqueue._excerpt(to_jsonb(v_namespace)));
 	end if;
 	update pgqueue.app_release r set withdrawn = v_withdrawn where r.namespace = v_namespace and r.number = withdraw_release.release;
 	-- Owners sort before schedules, which is the order in which declare_schedules locks them.

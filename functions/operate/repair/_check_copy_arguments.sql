@@ -5,7 +5,7 @@ language plpgsql
 stable
 as $$
 declare
-	v_error constant text := coalesce(pgqueue._edit_error(p_payload, p_patch, p_merge), case
+	v_error constant text := coalesce(pgqueue._edit_error(p_namespace, p_payload, p_patch, p_merge), case
 		when jsonb_typeof(p_options) <> 'object' then format('options is a JSON %s, it must be an object', jsonb_typeof(p_options))
 		when p_options ?| '{payload,after,needs_success}' then 'options cannot have payload, after or needs_success'
 		when p_options ? 'origin' then 'options cannot have origin'

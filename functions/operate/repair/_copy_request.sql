@@ -49,6 +49,7 @@ begin
 	if r."unique" and r.active_key is null and p_new_type.window_required then
 		r.on_duplicate := coalesce(r.on_duplicate, 'BY_PAYLOAD'); -- or the window key would take the place of the derived key
 	end if;
+	r.resolved := true; -- in advance, see _argument_error
 	r := pgqueue._resolve(p_namespace, r, p_new_type);
 	if r.lock_key is not null and p_options ->> 'on_duplicate' is null
 			and (r.on_duplicate = 'LATEST' or p_original -> 'origin' ? 'latest') then
@@ -59,7 +60,6 @@ begin
 			format('invalid state: cannot copy task %s, the copy would have expired at %s', p_task_id, date_trunc('second', r.expires_at)),
 			jsonb_build_object('task_id', p_task_id, 'expires_at', r.expires_at));
 	end if;
-	r.resolved := true;
 	return r;
 end
 $$;

@@ -10,6 +10,7 @@ as $$
 declare
 	v_edit record;
 	v_key text;
+	r pgqueue._request;
 begin
 	v_edit := pgqueue._edited_payload(p_task_id, p_request -> 'payload', p_payload, p_patch, p_merge);
 	refusal := v_edit.refusal;
@@ -18,8 +19,9 @@ begin
 		return;
 	end if;
 	payload := v_edit.payload;
-	refusal := pgqueue._argument_error(p_namespace, pgqueue._new_request(p_request ->> 'task_name', p_payload => payload),
-		coalesce(p_type.max_payload_bytes, 1048576));
+	r := pgqueue._new_request(p_request ->> 'task_name', p_payload => payload);
+	r.resolved := true; -- see _argument_error. _edit_error has checked the nesting of what the edit adds.
+	refusal := pgqueue._argument_error(p_namespace, r, coalesce(p_type.max_payload_bytes, 1048576));
 	if refusal.error_code is null then
 		v_key := pgqueue._changed_key(p_request, p_type, payload);
 	end if;

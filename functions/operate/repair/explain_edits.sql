@@ -15,7 +15,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('explain_edits', explain_edits.namespace);
 	v_now constant timestamptz := pgqueue._now();
-	v_error constant text := pgqueue._edit_error(explain_edits.payload, explain_edits.patch, explain_edits.merge_patch);
+	v_error constant text := pgqueue._edit_error(v_namespace, explain_edits.payload, explain_edits.patch, explain_edits.merge_patch);
 	v_names text[];
 	v_types pgqueue.task_type[];
 begin

@@ -11,7 +11,8 @@ declare
 begin
 	if v_status is null then
 		raise exception using errcode = 'PQ008',
-			message = format('unknown task: there is no task %s in namespace %s', coalesce(p_task_id::text, 'null'), to_jsonb(p_namespace)),
+			message = format('unknown task: there is no task %s in namespace %s', coalesce(p_task_id::text, 'null'),
+				pgqueue._excerpt(to_jsonb(p_namespace))),
 			hint = 'It may have been pruned, or belong to another namespace.';
 	end if;
 	raise exception using errcode = 'PQ009',

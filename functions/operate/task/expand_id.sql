@@ -20,8 +20,8 @@ begin
 			hint = 'Use a longer suffix.';
 	elsif cardinality(v_ids) = 0 then
 		raise exception using errcode = 'PQ008',
-			message = format('unknown task: there is no task whose id ends with %s in namespace %s', coalesce(v_ending, 'null'),
-				to_jsonb(v_namespace)),
+			message = format('unknown task: there is no task whose id ends with %s in namespace %s', coalesce(left(v_ending, 100), 'null'),
+				pgqueue._excerpt(to_jsonb(v_namespace))),
 			hint = 'It may have been pruned, or belong to another namespace.';
 	end if;
 	return v_ids[1];

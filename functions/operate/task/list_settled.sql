@@ -12,6 +12,7 @@ as $$
 declare
 	v_namespace text := pgqueue._authorized('list_settled', list_settled.namespace);
 begin
+	perform pgqueue._check_id_count('task_ids', list_settled.task_ids, {{ template "max held tasks" }});
 	return query
 	select i.id, t.status, t.result, coalesce(t.reason, a.error), case when t.reason is null then a.error_type end
 	from unnest(list_settled.task_ids) i (id)

@@ -30,7 +30,7 @@ begin
 		end loop;
 	end if;
 	if v_rule is not null then
-		raise exception using errcode = '22023', message = format('%s is %s, %s', v_what, to_jsonb(p_template), v_rule);
+		raise exception using errcode = '22023', message = format('%s is %s, %s', v_what, pgqueue._excerpt(to_jsonb(p_template)), v_rule);
 	elsif v_error_receipt.error_code is not null then
 		perform pgqueue._raise(v_error_receipt);
 	end if;

@@ -17,7 +17,7 @@ begin
 			raise exception using errcode = '22023',
 				message = format(
 					'resource_keys has %s, it must be a key such as api:acme, or end with a path in braces, as in tenant:{$.tenant_id}',
-				coalesce(to_jsonb(v_template)::text, 'null'));
+				coalesce(pgqueue._excerpt(to_jsonb(v_template)), 'null'));
 		end if;
 		perform pgqueue._selector('resource_keys', substring(v_template from E'\\{(.+)\\}$'));
 		v_error_receipt := pgqueue._key_error('resource key', substring(v_template from '^[^{]+'));

@@ -14,7 +14,7 @@ begin
 	if p_template !~ E'^[^{}]+$|^[^{}]*\\{.+\\}$' or p_template ~ '^[^{]*[$][.]' then
 		raise exception using errcode = '22023', message = format(
 			'%s is %s, it must be a key such as reports, or end with a path in braces, as in tenant:{$.tenant_id}', p_what,
-				to_jsonb(p_template));
+				pgqueue._excerpt(to_jsonb(p_template)));
 	end if;
 	perform pgqueue._selector(p_what, substring(p_template from E'\\{(.+)\\}$'));
 	if v_error_receipt.error_code is not null then

@@ -12,13 +12,13 @@ begin
 		v_path := p_selector::jsonpath;
 	exception when syntax_error or data_exception then
 		raise exception using errcode = '22023',
-			message = format('%s %s is not a valid SQL/JSON path: %s', p_what, to_jsonb(p_selector), sqlerrm);
+			message = format('%s %s is not a valid SQL/JSON path: %s', p_what, pgqueue._excerpt(to_jsonb(p_selector)), left(sqlerrm, 300));
 	end;
 	-- With each quoted name or string reduced to a quote, a variable appears as $".
 	if regexp_replace(v_path::text, E'"(\\\\.|[^"\\\\])*"', '"', 'g') ~ '[$]"|^(strict )?null$' then
 		raise exception using errcode = '22023',
 			message = format('%s has the path %s, which must read the payload, as $.id does, and use no variable', p_what,
-				to_jsonb(p_selector));
+				pgqueue._excerpt(to_jsonb(p_selector)));
 	end if;
 	return v_path;
 end

@@ -3,7 +3,6 @@ package bulk
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"io"
 	"slices"
 
@@ -33,9 +32,7 @@ func Export(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, allOri
 		}
 		var lines bytes.Buffer
 		for _, t := range tasks {
-			if err := json.Compact(&lines, t.Request); err != nil {
-				return written, err
-			}
+			lines.Write(jsonb.Compact(t.Request))
 			lines.WriteByte('\n')
 		}
 		if _, err := io.WriteString(w, jsonb.EscapeUnsafe(lines.String())); err != nil {

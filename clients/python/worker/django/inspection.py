@@ -26,10 +26,12 @@ SUMMARIES = """with g (ids, namespace) as (select %s::text[]::uuid[], %s::text)
             (select f.outdated from pgqueue.list_failure_links(array[s.id], g.namespace) f limit 1) as withdrawn
         where s.status = 'DISCARDED' offset 0) d on true
     order by s.ordinality"""
-TASK = """select t.id, t.name, t.queue, t.status, t.priority, t.attempt, t.max_attempts, t.run_after, t.created_at,
+# Indented text grows with the product of its length and its depth, so a deeply nested value stays on one line.
+PRETTY = "case when {0} @? 'strict $.**{{33}}' then {0}::text else jsonb_pretty({0}) end"
+TASK = f"""select t.id, t.name, t.queue, t.status, t.priority, t.attempt, t.max_attempts, t.run_after, t.created_at,
     t.started_at, t.finished_at, t.cancel_requested_at, t.worker, t.active_key, t.resource_keys,
-    e.waits_for as all_waits, e.superseded_by, e.fairness_key, jsonb_pretty(t.payload) as payload,
-    jsonb_pretty(t.result) as result, jsonb_pretty(t.progress) as progress,
+    e.waits_for as all_waits, e.superseded_by, e.fairness_key, {PRETTY.format("t.payload")} as payload,
+    {PRETTY.format("t.result")} as result, {PRETTY.format("t.progress")} as progress,
     (select x.expires_at from pgqueue.get_expiry(t.id, t.namespace) x limit 1) as expires_at,
     array(select c from pgqueue.list_copies(t.id, t.namespace) c) as copies,
     array(select a from pgqueue.list_attempts(t.id, t.namespace) a) as attempts,

@@ -1,6 +1,7 @@
 """The list of tasks, a task's page, and the confirmation of actions."""
 
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlencode
@@ -220,8 +221,9 @@ def shorten(text: str) -> str:
 
 
 def readable(document: str) -> str:
-    if '"$pgqueue"' in document and is_envelope(value := loads(document)):
-        return f"(encoded with key {value['key']})"
+    with suppress(RecursionError):  # a stored value can be too deep to parse, but an envelope is flat
+        if '"$pgqueue"' in document and is_envelope(value := loads(document)):
+            return f"(encoded with key {value['key']})"
     return document
 
 
