@@ -168,3 +168,13 @@ func TestQ38_CheckFollowsTheLock(t *testing.T) {
 	WantInOutput(t, discard.Stdout.String(), "1 SKIPPED", "no longer matches the search")
 	e.WantStatus(t, id, gen.TaskStatusReady)
 }
+
+// Q38: cancelling a task that waits for a resource key wakes the next one, which must be cancelled too.
+func TestQ38_CancelTakesAllBlockedTasks(t *testing.T) {
+	t.Parallel()
+	cli, e := NewCLIEnv(t, CLIBinary(t))
+	Exec(t, e.Pool, "select pgqueue.declare_scope('api', capacity => 1, namespace => $1)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.enqueue('mail', resource_keys => '{api}', namespace => $1) from generate_series(1, 41)", e.NS)
+	Exec(t, e.Pool, "select pgqueue.claim($2, max_tasks => 100, namespace => $1)", e.NS, e.Lease(t, time.Hour))
+	WantInOutput(t, cli.Run(t, "", "cancel", "--status", "BLOCKED", "--yes"), "40 DISCARDED")
+}

@@ -92,7 +92,8 @@ func TestQ56_DeletedSuccessor(t *testing.T) {
 			Exec(t, e.Pool, "select pgqueue.set_retention('0', namespace => $1)", e.NS)
 			succeed(t, e)
 		}},
-		"pruned during a retry that fails": {verdict: "DUPLICATE", then: func(t *testing.T, e *Env, failed *uuid.UUID) {
+		// The retried task may have taken a request that no other task has.
+		"pruned during a retry that fails": {verdict: "DOUBTFUL", then: func(t *testing.T, e *Env, failed *uuid.UUID) {
 			succeed(t, e)
 			e.Retry(t, e.Pool, *failed)
 			Exec(t, e.Pool, pruneSuccesses, e.NS)
@@ -189,4 +190,21 @@ func TestExplainLatestIgnoresCancelledTask(t *testing.T) {
 	if NoError(t, err); len(found) != 1 || Show(found[0].NewerID) != Show(&ids[1]) {
 		t.Errorf("it returns %s, want the newer task %s", Show(found), ids[1])
 	}
+}
+
+// Each run of a schedule with catch_up stands for its own time, for a copy as for a retry.
+func TestQ56_CopyOfCatchUpRun(t *testing.T) {
+	t.Parallel()
+	s, e := NewCLIEnv(t, CLIBinary(t))
+	Exec(t, e.Pool, `select pgqueue.declare_schedule('sums', '{"task_name": "send", "active_key": "k"}', every => '1 hour',
+		catch_up => '1 day', namespace => $1)`, e.NS)
+	run := func(hoursAgo int) gen.ClaimedTask {
+		id := e.Add(t, gen.EnqueueParams{TaskName: "send", ActiveKey: new("k"), MaxAttempts: new(1)})
+		Exec(t, e.Pool, `update pgqueue.task_live set scheduled_at = created_at - $2 * interval '1 hour'
+			where namespace = $1 and status = 'READY'`, e.NS, hoursAgo)
+		return e.ClaimAllDue(t)[id]
+	}
+	e.Fail(t, e.Pool, run(2), gen.TaskStatusFailed)
+	e.Complete(t, e.Pool, run(1))
+	WantInOutput(t, s.Run(t, "", "copy", "--status", "FAILED", "--yes"), "1 COPIED")
 }

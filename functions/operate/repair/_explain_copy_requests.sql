@@ -20,6 +20,7 @@ declare
 	v_times timestamptz[];
 	v_targets uuid[];
 	v_newest jsonb; -- by key. Of the values that are aggregated for one key, an object keeps the last
+	v_compared uuid[];
 	v_holders text[]; -- arrays as text, because their lengths differ
 begin
 	select array_agg(c.original_id), array_agg((c.request).refusal.error_message), array_agg((c.request).sequence_key),
@@ -32,6 +33,8 @@ begin
 	from pgqueue._meet_holders(p_namespace, v_ids, v_hashes, v_latest, v_times, false, p_now) with ordinality h;
 	select jsonb_object_agg(n.hash, jsonb_build_object('id', n.id, 'at', n.payload_time) order by n.payload_time, n.id) into v_newest
 	from ({{ template "former holders" }}) n;
+	-- A failed run of a schedule with catch_up is not compared with the other runs, so neither is a copy that keeps its key.
+	v_compared := array(select d.task_id from pgqueue._newer_requests(p_namespace, v_ids, '{}', p_now, true) d);
 	return query
 	select r.id,
 		coalesce(
@@ -44,7 +47,10 @@ begin
 		case when r.target_id is null then r.sequence_key end,
 		array_remove(array[case when r.latest is not true then r.lock_key end, r.window_hash], null), r.holder_ids::uuid[],
 		(select n.id from pgqueue.task o
-			where o.namespace = p_namespace and o.id = r.id and (n.at, n.id) > ({{ template "payload time" "o" }}, o.id) limit 1)
+			where o.namespace = p_namespace and o.id = r.id and (n.at, n.id) > ({{ template "payload time" "o" }}, o.id)
+				and not (o.status in ('FAILED', 'LOST', 'DISCARDED') and o.lock_key is not distinct from r.lock_key
+					and o.id not in (select unnest(v_compared)))
+			limit 1)
 	from unnest(v_ids, v_errors, v_sequence_keys, v_hashes, v_windows, v_import_windows, v_latest, v_targets, v_holders)
 		r (id, error, sequence_key, lock_key, window_hash, import_window, latest, target_id, holder_ids)
 	cross join lateral jsonb_to_record(v_newest -> r.lock_key::text) n (id uuid, at timestamptz);
