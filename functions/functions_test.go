@@ -170,7 +170,7 @@ func TestCaseIsFoldedInTheCCollation(t *testing.T) {
 	for file, code := range bodies(t) {
 		for _, line := range fold.FindAllString(code, -1) {
 			folds := strings.Count(line, "lower(") + strings.Count(line, "upper(") - strings.Count(line, "lower(pgqueue._error_line(")
-			if folds > strings.Count(line, `collate "C")`) {
+			if folds > strings.Count(line, `collate "C")`) && functionIn(file) != "_loose_text" { // that one folds users' text
 				t.Errorf(`%s needs collate "C" in %s`, file, line)
 			}
 		}

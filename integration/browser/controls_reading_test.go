@@ -42,7 +42,8 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 		}
 	},
 	"GET fairness": func(s *site, _ string, query url.Values) {
-		s.showsValue("select format('Actions %s %s', coalesce(key, 'No key'), queue) from pgqueue.list_fairness_keys(order_by => nullif($1, '')) limit 1", query.Get("sort"))
+		s.showsValue("select format('Actions %s %s', coalesce(key, 'No key'), queue) from pgqueue.list_fairness_keys(order_by => nullif($1, ''), key_contains => nullif($2, '')) limit 1",
+			query.Get("sort"), query.Get("key"))
 	},
 	"GET schedules": func(s *site, _ string, _ url.Values) { s.showsValue("select min(name) from pgqueue.schedule") },
 	"GET workers":   func(s *site, _ string, _ url.Values) { s.showsValue("select min(worker) from pgqueue.lease") },
@@ -231,9 +232,10 @@ func (s *survey) download(c control) {
 
 // searches maps the control.Kind of each search form to the field values to submit. Each inner map is one search, with a different filter.
 var searches = map[string][]map[string]string{
-	"overview: GET /":  {{"queue": "old 7"}},
-	"keys: GET keys":   {{"name": "keyed", "active": "k"}, {"name": "keyed", "window": "w"}, {"resource": "api"}},
-	"audit: GET audit": {{"action": "discard"}, {"actor": "nobody"}, {"since": "2100-01-01"}},
+	"overview: GET /":        {{"queue": "old 7"}},
+	"keys: GET keys":         {{"name": "keyed", "active": "k"}, {"name": "keyed", "window": "w"}, {"resource": "api"}},
+	"fairness: GET fairness": {{"key": "DELAYED"}},
+	"audit: GET audit":       {{"action": "discard"}, {"actor": "nobody"}, {"since": "2100-01-01"}},
 	"tasks: GET tasks": {
 		{"status": "FAILED"}, {"name": "keyed"}, {"queue": "keyed"}, {"key": "k"}, {"resource": "api"}, {"fairness": "ready"}, {"signal": "paid"},
 		{"sequence": "s"}, {"error_contains": "DECLINED"}, {"payload": "order"}, {"payload_contains": `{"order": "7"}`},

@@ -189,7 +189,7 @@ func (s *survey) populate() (paths []string) {
 	s.exec("select pgqueue.set_fairness_weight('tenant:' || i, 2) from generate_series(1, 51) i")
 	s.exec("select pgqueue.enqueue('call', queue => 'mail', max_attempts => 1) from generate_series(1, 26)")
 	s.exec(s.expand("select pgqueue.fail(id, 1, 'HTTP ' || 499 + row_number() over ()) from pgqueue.claim(LEASE, '{mail}', 26)", "", ""))
-	s.exec(`select pgqueue.enqueue('code', expires_at => '2000-01-01'), pgqueue.declare_scope('api', 1),
+	s.exec(`select pgqueue.enqueue('code', expires_at => '2000-01-01'), pgqueue.declare_scope('api', 1), pgqueue.close_scope('shut:*', delay => '1 hour'),
 		pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily'), pgqueue.declare_schedule('weekly', '{"task_name": "report"}', '@weekly')`)
 	s.exec("select pgqueue.run_schedule_now('daily'), pgqueue.pause_schedule('weekly'), pgqueue.wake_step()")
 	s.exec("update pgqueue.schedule set next_at = now(), due_at = now() where name = 'daily'")
@@ -209,5 +209,6 @@ func (s *survey) populate() (paths []string) {
 	for id := range strings.SplitSeq(s.text("select string_agg(id, ' ') from (select max(id::text) as id from pgqueue.task where name not in ('old', 'call') group by name) t"), " ") {
 		paths = append(paths, "/tasks/"+id)
 	}
-	return append(paths, "/", "/tasks", "/audit/"+s.text("select id::text from pgqueue.list_audit('discard') where count = 201"), "/?type=paused", "/?queue=mail")
+	return append(paths, "/", "/tasks", "/audit/"+s.text("select id::text from pgqueue.list_audit('discard') where count = 201"), "/?type=paused", "/?queue=mail",
+		"/keys?resource=shut:1", "/keys?resource=api+")
 }

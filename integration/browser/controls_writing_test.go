@@ -70,14 +70,13 @@ var otherChanges = []struct {
 	page, kind string
 	change
 }{
-	{"/?queue=other", "overview: POST queues?queue pause", change{function: "pause_queue", effect: isPaused("queue")}},
-	{"/?queue=other", "overview: POST queues?queue resume", change{function: "resume_queue", effect: "not " + isPaused("queue")}},
 	{"/pause?do=pause&queue=other", "ask: POST pause?queue pause", change{function: "pause_queue", effect: isPaused("queue")}},
 	{"/pause?do=resume&queue=other", "ask: POST pause?queue resume", change{function: "resume_queue", effect: "not " + isPaused("queue")}},
 	{"/pause?do=pause&type=other", "ask: POST pause?type pause", change{function: "pause_tasks", effect: isPaused("task_name")}},
 	{"/pause?do=resume&type=other", "ask: POST pause?type resume", change{function: "resume_tasks", effect: "not " + isPaused("task_name")}},
 	{"/pause?do=pause&fairness=other", "ask: POST pause?fairness pause", change{function: "pause_tasks", effect: isPaused("fairness_key")}},
 	{"/pause?do=resume&fairness=other", "ask: POST pause?fairness resume", change{function: "resume_tasks", effect: "not " + isPaused("fairness_key")}},
+	{"/pause?do=pause&fairness=other&key=oth", "ask: POST pause?fairness&key pause", change{function: "pause_tasks", effect: isPaused("fairness_key")}},
 	{"/schedule?do=pause&name=other", "ask: POST schedules?name pause", change{function: "pause_schedule", effect: schedulePaused}},
 	{"/schedule?do=resume&name=other", "ask: POST schedules?name resume", change{function: "resume_schedule", effect: "not " + schedulePaused}},
 	{"/schedule?do=run&name=other", "ask: POST schedules?name run",
@@ -86,8 +85,8 @@ var otherChanges = []struct {
 		function: "declare_scope", effect: "(select (capacity, rate, per) = (4, 5, interval '2 minutes') from pgqueue.get_scope('other'))"}},
 	{"/keys?resource=other", "keys: POST keys?resource close", change{fields: map[string]string{"duration": "2h"},
 		function: "close_scope", effect: "(select closed_until > now() + interval '1 hour' from pgqueue.get_scope('other'))"}},
-	{"/keys?resource=other", "keys: POST keys?resource open", change{fields: map[string]string{"duration": "2h"},
-		function: "close_scope", effect: "(select closed_until is null from pgqueue.get_scope('other'))"}},
+	{"/keys?resource=other", "keys: POST keys?resource open", change{function: "close_scope",
+		effect: "(select closed_until is null from pgqueue.get_scope('other'))"}},
 }
 
 const schedulePaused = "(select paused from pgqueue.list_schedules() where name = 'other')"

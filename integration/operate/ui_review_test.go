@@ -49,8 +49,9 @@ func TestQ36_StaleForms(t *testing.T) {
 		NoError(t, q.c.CloseScope(t.Context(), "api", time.Hour))
 		refused := submitPage(t, ui, "/keys", page, "do", "save", "capacity", "77")
 		refused.WantText(t, "It now has a capacity of 3 and no rate", `value="77"`)
-		submitPage(t, ui, "/keys", refused.Text, "do", "save", "capacity", "77").WantText(t, "The limits were saved")
-		_, closure, _ := strings.Cut(page, `aria-label="Close"`)
+		ui.Follow(t, submitPage(t, ui, "/keys", refused.Text, "do", "save", "capacity", "77")).WantText(t, "The limits were saved")
+		_, closure, _ := strings.Cut(refused.Text, `aria-label="Reopen"`)
+		NoError(t, q.c.CloseScope(t.Context(), "api", 2*time.Hour))
 		submitPage(t, ui, "/keys", closure, "do", "open").WantText(t, "It now has a closure until")
 	}}
 	typed := []string{

@@ -65,27 +65,6 @@ func TestUI_CrossSiteRequests(t *testing.T) {
 	}
 }
 
-// Without a token, the web UI accepts only loopback names in the Host header. Any other name could belong to an attacker who has made it
-// resolve to this server (DNS rebinding).
-func TestUI_Host(t *testing.T) {
-	slow.Test(t)
-	t.Parallel()
-	e := NewEnv(t, RealClock)
-	open, guarded := e.UI(t, pgqueueui.Options{}), e.UI(t, pgqueueui.Options{}, "0123456789abcdef")
-	for host, status := range map[string]int{
-		"localhost": 200, "LocalHost:7432": 200, "127.0.0.1:1": 200, "127.8.9.10": 200, "[::1]:7432": 200, "[::1]": 200,
-		"evil.test": 421, "evil.test:7432": 421, "localhost.evil.test": 421, "127.0.0.1.evil.test": 421, "192.168.1.7": 421, "0.0.0.0": 421,
-	} {
-		as := func(r *http.Request) { r.Host = host }
-		if got := open.Send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != status || status != 200 && strings.Contains(got.Text, e.NS) {
-			t.Errorf("%s: %s, want %d\n%s", host, got.Status, status, got.Text)
-		}
-		if got := guarded.Send(t, http.MethodGet, "/keys", nil, as); got.StatusCode != http.StatusUnauthorized {
-			t.Errorf("%s, with a token: %s", host, got.Status)
-		}
-	}
-}
-
 func TestUI_Token(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

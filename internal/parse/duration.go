@@ -41,6 +41,22 @@ func Duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
+// FormatDuration formats a duration exactly, as Duration reads it, and without trailing zero units: 1m, 1h30m or 7d.
+func FormatDuration(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d > day && d%day == 0 {
+		return fmt.Sprintf("%dd", d/day)
+	}
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
+
 // term is one component of a duration, such as "-90 minutes", split into its parts but not yet converted to a number.
 type term struct{ sign, amount, unit string }
 

@@ -153,6 +153,15 @@ func FuzzDurationStatusZone(f *testing.F) {
 	})
 }
 
+func TestFormatDuration(t *testing.T) {
+	for _, text := range []string{"500ms", "1.5s", "1m", "1m30s", "1h", "1h30m", "1h0m10s", "24h", "36h", "7d"} {
+		d, err := Duration(text)
+		if got := FormatDuration(d); err != nil || got != text {
+			t.Errorf("%s is formatted as %s, %v", text, got, err)
+		}
+	}
+}
+
 func TestLongValues(t *testing.T) {
 	if got, err := Duration(" " + strings.Repeat("1s", 100) + " "); err != nil || got != 100*time.Second {
 		t.Errorf("a duration of 200 bytes gives %v, %v", got, err)

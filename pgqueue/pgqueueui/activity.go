@@ -32,6 +32,8 @@ type activity struct {
 	Steps         []pgqueue.Activity
 	// rates holds the tasks created and finished per minute, by queue name. The key "" holds the total of all queues.
 	rates map[string]rates
+	// states is set if a task type is selected.
+	states stateCounts
 }
 
 type rates struct{ Created, Finished float64 }
@@ -55,6 +57,9 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 		return arrange(at, p, rows), nil
 	}
 	hour, err := read(periods[0])
+	if err == nil && of.Type != "" {
+		hour.states, err = client.CountStates(ctx, of.Type, of.Queue)
+	}
 	if err != nil || of.Period == periods[0] {
 		return hour, err
 	}
@@ -63,7 +68,7 @@ func countActivity(ctx context.Context, client *pgqueue.Client, of selection) (*
 		return nil, err
 	}
 	// Rates always cover the last rateMinutes minutes, so take them from the one-hour period, which alone has one-minute buckets.
-	all.rates = hour.rates
+	all.rates, all.states = hour.rates, hour.states
 	return all, nil
 }
 

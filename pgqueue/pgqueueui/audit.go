@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -24,25 +25,49 @@ type auditData struct {
 	Older string
 }
 
+// auditActions lists the SQL functions that write to the audit log.
+var auditActions = []string{
+	"adopt_pending", "cancel", "change_tasks", "close_scope", "copy_task", "declare_schedule", "declare_schedules", "declare_scope",
+	"declare_task", "delete_namespace", "delete_signal", "delete_step", "discard", "edit_task", "end_schedule", "forget_window",
+	"grant_admin", "grant_producer", "grant_reader", "grant_worker", "pause_queue", "pause_schedule", "pause_tasks", "prune",
+	"recount_tasks", "replace_originals", "replace_signal", "reschedule", "restore_declaration", "resume_queue", "resume_schedule",
+	"resume_tasks", "retry", "revoke_grants", "run_now", "run_schedule_now", "seal_group", "send_signal", "set_audit_retention",
+	"set_fairness_weight", "set_retention", "share_keys", "time_out_signals", "withdraw_release",
+}
+
+// Action returns the action that the search selects, or "".
+func (d auditData) Action() string { return strings.ToLower(strings.TrimSpace(d.Form.Get("action"))) }
+
+// Actions returns the choices for the filter. They include Action, which may be one that only another release records.
+func (d auditData) Actions() []string {
+	if d.Action() == "" || slices.Contains(auditActions, d.Action()) {
+		return auditActions
+	}
+	return append([]string{d.Action()}, auditActions...)
+}
+
 func (s *Handler) audit(r *http.Request) (view, error) {
-	query := r.URL.Query()
-	since, badSince := field(query, "since", timeOrAge)
-	before, badBefore := field(query, "before", uuid.Parse)
+	d := auditData{Form: r.URL.Query()}
+	err := s.searchAudit(r.Context(), &d)
+	return s.withProblem(view{template: "audit", title: "Audit log", data: d, foundNothing: len(d.Entries) == 0}, err)
+}
+
+// searchAudit sets d.Entries and d.Older for the search in d.Form.
+func (s *Handler) searchAudit(ctx context.Context, d *auditData) (err error) {
+	since, badSince := field(d.Form, "since", timeOrAge)
+	before, badBefore := field(d.Form, "before", uuid.Parse)
 	if err := cmp.Or(badSince, badBefore); err != nil {
-		return view{}, err
+		return err
 	}
-	entries, err := s.client.AuditLog(r.Context(), pgqueue.AuditFilter{
-		Action: query.Get("action"), Actor: query.Get("actor"), Since: orZero(since), Before: orZero(before), Limit: perPage + 1,
+	d.Entries, err = s.client.AuditLog(ctx, pgqueue.AuditFilter{
+		Action: d.Action(), Actor: d.Form.Get("actor"), Since: orZero(since), Before: orZero(before), Limit: perPage + 1,
 	})
-	if err != nil {
-		return view{}, err
+	if len(d.Entries) > perPage {
+		query := maps.Clone(d.Form)
+		query.Set("before", d.Entries[perPage-1].ID.String())
+		d.Entries, d.Older = d.Entries[:perPage], "audit?"+query.Encode()
 	}
-	d := auditData{Form: r.URL.Query(), Entries: entries}
-	if len(entries) > perPage {
-		query.Set("before", entries[perPage-1].ID.String())
-		d.Entries, d.Older = entries[:perPage], "audit?"+query.Encode()
-	}
-	return view{template: "audit", title: "Audit log", data: d}, nil
+	return err
 }
 
 // entryData is an entry of the audit log with a page of the tasks that it changed.

@@ -127,3 +127,39 @@ func (c *cache[T]) expire() {
 	defer c.mu.Unlock()
 	c.expired = true
 }
+
+// maxCaches limits the entries of a caches. If it is full, it is cleared before another entry is added.
+const maxCaches = 100
+
+// caches has a cache for each variant K of a query that a user has viewed.
+type caches[K comparable, T any] struct {
+	background *background
+	load       func(context.Context, K) (*T, error)
+
+	mu     sync.Mutex
+	cached map[K]*cache[T]
+}
+
+func newCaches[K comparable, T any](b *background, load func(context.Context, K) (*T, error)) *caches[K, T] {
+	return &caches[K, T]{background: b, load: load, cached: map[K]*cache[T]{}}
+}
+
+func (c *caches[K, T]) of(key K) *cache[T] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cached[key] == nil {
+		if len(c.cached) >= maxCaches {
+			clear(c.cached)
+		}
+		c.cached[key] = newCache(c.background, func(ctx context.Context) (*T, error) { return c.load(ctx, key) })
+	}
+	return c.cached[key]
+}
+
+func (c *caches[K, T]) expire() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, one := range c.cached {
+		one.expire()
+	}
+}

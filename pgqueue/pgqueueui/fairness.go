@@ -5,30 +5,30 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// fairnessLists has a cached list of the fairness keys for each sort order. They are cached because listing the keys reads all pending
-// tasks.
-type fairnessLists map[string]*cache[[]pgqueue.FairnessStat]
+// fairnessSearch selects and sorts the fairness keys. Each search is cached, because listing the keys reads all pending tasks.
+type fairnessSearch struct{ Order, Contains string }
 
-func newFairnessLists(b *background, client *pgqueue.Client) fairnessLists {
-	lists := fairnessLists{}
-	for _, order := range []string{"backlog", "wait"} {
-		lists[order] = newCache(b, func(ctx context.Context) (*[]pgqueue.FairnessStat, error) {
-			keys, err := client.ListFairnessKeys(ctx, pgqueue.FairnessFilter{OrderBy: &order})
-			return &keys, err
-		})
+func (f fairnessSearch) list(ctx context.Context, client *pgqueue.Client) (*[]pgqueue.FairnessStat, error) {
+	filter := pgqueue.FairnessFilter{OrderBy: &f.Order}
+	if f.Contains != "" {
+		filter.KeyContains = &f.Contains
 	}
-	return lists
+	keys, err := client.ListFairnessKeys(ctx, filter)
+	return &keys, err
 }
 
 type fairnessData struct {
+	fairnessSearch
+
 	Keys    []pgqueue.FairnessStat
 	Counted bool
 	Notices pauses
-	Order   string
 }
 
 func (s *Handler) fairness(r *http.Request) (view, error) {
@@ -36,11 +36,18 @@ func (s *Handler) fairness(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	data := fairnessData{Order: r.URL.Query().Get("sort"), Notices: slices.DeleteFunc(paused, func(t target) bool { return t.Kind != "fairness" })}
-	if s.tenants[data.Order] == nil {
-		data.Order = "backlog"
+	data := fairnessData{
+		fairnessSearch: fairnessSearch{"backlog", strings.TrimSpace(r.URL.Query().Get("key"))},
+		Notices:        slices.DeleteFunc(paused, func(t target) bool { return t.Kind != "fairness" }),
 	}
-	found, counted := s.tenants[data.Order].read(r.Context())
+	if r.URL.Query().Get("sort") == "wait" {
+		data.Order = "wait"
+	}
+	if !utf8.ValidString(data.Contains) || strings.ContainsFunc(data.Contains, unicode.IsControl) {
+		return s.withProblem(view{template: "fairness", title: "Fairness", data: data},
+			userError{http.StatusBadRequest, "A fairness key is text without control characters."})
+	}
+	found, counted := s.tenants.of(data.fairnessSearch).read(r.Context())
 	if found != nil {
 		data.Keys, data.Counted = *found, true
 	}

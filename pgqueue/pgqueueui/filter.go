@@ -26,7 +26,8 @@ func filterFrom(query url.Values) (pgqueue.TaskFilter, error) {
 		ResourceKey: query.Get("resource"), FairnessKey: query.Get("fairness"),
 		AwaitedSignal: query.Get("signal"), SequenceKey: query.Get("sequence"), Workflow: workflow,
 		Error: query.Get("error"), ErrorContains: query.Get("error_contains"), Cause: query.Get("cause"),
-		Payload: query.Get("payload"), PayloadContains: payload, MetadataContains: metadata,
+		Payload: query.Get("payload"), LoosePayload: query.Get("payload") != "",
+		PayloadContains: payload, MetadataContains: metadata,
 		CreatedFrom: orZero(since), CreatedBefore: orZero(until), DiscardReason: pgqueue.DiscardReason(query.Get("discard_reason")),
 	}
 	for _, text := range query["status"] {

@@ -2,10 +2,11 @@ package pgqueueui
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,57 +16,74 @@ import (
 )
 
 // changeLimits saves a resource key's limits, closes the key or reopens it, depending on the form field "do". While a key is closed, no
-// task with that key starts. changeLimits then shows the keys page with a confirmation message.
+// task with that key starts. changeLimits then redirects to the key's page, whose query parameters report the result.
 func (s *Handler) changeLimits(r *http.Request) (view, error) {
-	d := keysData{Resource: r.PostFormValue("resource")}
-	v, err := s.refuseStaleLimits(r, d)
-	if err != nil || v.template != "" {
-		return v, err
-	}
-	switch do := r.PostFormValue("do"); do {
-	case "save":
-		d.Done, err = s.saveLimits(r, d.Resource)
-	case "close":
-		d.Done, d.NoEffect, err = s.closeKey(r, d.Resource)
-	case "open":
-		d.Done, d.NoEffect, err = s.reopenKey(r.Context(), d.Resource)
-	default:
-		err = unknownAction(do)
-	}
+	key := r.PostForm.Get("resource")
+	result, err := s.applyLimits(r, key)
 	if err != nil {
-		return view{}, err
+		return s.showAgain(r, s.keys, err)
 	}
-	// ScopeWarning checks whether any task has the key. It may have to read all pending tasks, so it gets only part of the request's time.
-	// The change to the key is already committed, so an error here is shown only as a warning.
-	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/4)
-	defer cancel()
-	if d.Warning, err = s.client.ScopeWarning(ctx, d.Resource); err != nil {
-		d.Warning = "Could not check whether any task has this key: " + s.options.Explain(err)
-	}
-	return s.showKeys(r, d)
+	result.Set("resource", key)
+	return view{location: "keys?" + result.Encode()}, nil
 }
 
-// refuseStaleLimits shows the page again if what a form would overwrite has changed since it was opened, and otherwise returns an empty
-// view. Closing a key overwrites nothing.
-func (s *Handler) refuseStaleLimits(r *http.Request, d keysData) (v view, err error) {
-	do := r.PostFormValue("do")
+func (s *Handler) applyLimits(r *http.Request, key string) (result url.Values, err error) {
+	if err := s.refuseStaleLimits(r, key); err != nil {
+		return nil, err
+	}
+	switch do := r.PostForm.Get("do"); do {
+	case "save":
+		return s.saveLimits(r, key)
+	case "close":
+		return s.closeKey(r, key)
+	case "open":
+		changed, err := limits.Close(r.Context(), s.client, key, 0)
+		return limitsResult(changed, "open"), err
+	default:
+		return nil, unknownAction(do)
+	}
+}
+
+// limitsResult returns the query parameters that report a change. what is a key of both limitsMessages and unchangedReasons.
+func limitsResult(changed bool, what string) url.Values {
+	if !changed {
+		return url.Values{unchanged: {what}}
+	}
+	return url.Values{"done": {what}}
+}
+
+var limitsMessages = map[string]string{"limits": "The limits were saved.", "closed": "The key was closed.", "open": "The key was reopened."}
+
+// removedLimit matches what limits.Set says about a removed limit, so that a link cannot put other words on the page.
+var removedLimit = regexp.MustCompile(`^the (capacity of \d+|rate of \d+ in (\d[\d.]*\pL{1,2})+)$`)
+
+// limitsDone returns the message for the change that a query reports, or "".
+func limitsDone(query url.Values) string {
+	done := limitsMessages[query.Get("done")]
+	if removed := slices.DeleteFunc(query["removed"], func(text string) bool { return !removedLimit.MatchString(text) }); len(removed) > 0 {
+		done += " This removed " + strings.Join(removed, " and ") + "."
+	}
+	return done
+}
+
+// refuseStaleLimits returns an error if what a form would overwrite has changed since it was opened. Closing a key overwrites nothing.
+func (s *Handler) refuseStaleLimits(r *http.Request, key string) error {
+	do := r.PostForm.Get("do")
 	if !r.PostForm.Has(seenField) || do == "close" {
-		return v, nil
+		return nil
 	}
-	if d.Own, err = s.client.DeclaredScope(r.Context(), d.Resource); err != nil {
-		return v, err
+	own, err := s.client.DeclaredScope(r.Context(), key)
+	if err != nil {
+		return err
 	}
-	current := d.OwnClosure()
+	current := keysData{Own: own}.OwnClosure()
 	if do == "save" {
-		current, d.Typed = d.OwnLimits(), r.PostForm
+		current = keysData{Own: own}.OwnLimits()
 	}
-	if current == r.PostFormValue(seenField) {
-		return v, nil
+	if current == r.PostForm.Get(seenField) {
+		return nil
 	}
-	d.NoEffect = "Nothing was changed, because the key has changed since this page was opened. It now has " + current + "."
-	v, err = s.showKeys(r, d)
-	v.status = http.StatusConflict
-	return v, err
+	return userError{http.StatusConflict, "Nothing was changed, because the key has changed since this page was opened. It now has " + current + "."}
 }
 
 // OwnLimits describes the limits in Own exactly.
@@ -75,7 +93,7 @@ func (d keysData) OwnLimits() string {
 		capacity = fmt.Sprintf("a capacity of %d", *d.Own.Capacity)
 	}
 	if d.Own.Rate != nil {
-		rate = fmt.Sprintf("a rate of %d per %s", *d.Own.Rate, orZero(d.Own.Per))
+		rate = fmt.Sprintf("a rate of %d per %s", *d.Own.Rate, parse.FormatDuration(orZero(d.Own.Per)))
 	}
 	return capacity + " and " + rate
 }
@@ -88,53 +106,37 @@ func (d keysData) OwnClosure() string {
 	return "a closure until " + d.Own.ClosedUntil.UTC().Format(time.RFC3339)
 }
 
-func (s *Handler) saveLimits(r *http.Request, key string) (done string, err error) {
+func (s *Handler) saveLimits(r *http.Request, key string) (url.Values, error) {
 	capacity, badCapacity := field(r.PostForm, "capacity", parse.Int)
 	rate, badRate := field(r.PostForm, "rate", parse.Int)
 	per, badPer := field(r.PostForm, "per", parse.Duration)
 	if err := cmp.Or(badCapacity, badRate, badPer); err != nil {
-		return "", err
+		return nil, err
 	}
 	if rate == nil {
 		per = nil
 	} else if per == nil {
-		return "", userError{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
+		return nil, userError{http.StatusBadRequest, "A rate needs a period, such as 100 per 1m."}
 	}
 	removed, changed, err := limits.Set(r.Context(), s.client, pgqueue.ScopeOptions{
 		Key: key, Capacity: capacity, Rate: rate, Per: per,
 		KnownSettings: []string{limits.Capacity, limits.Rate}, // the form shows both, so an empty field removes its limit
 	})
-	done = "The limits were saved."
-	if !changed {
-		done = "The action had no effect: the key had these limits already."
-	}
-	if len(removed) > 0 {
-		done += " This removed " + strings.Join(removed, " and ") + "."
-	}
-	return done, err
+	result := limitsResult(changed, "limits")
+	result["removed"] = removed
+	return result, err
 }
 
-func (s *Handler) closeKey(r *http.Request, key string) (done, noEffect string, err error) {
+func (s *Handler) closeKey(r *http.Request, key string) (url.Values, error) {
 	length, err := field(r.PostForm, "duration", parse.Duration)
 	if err != nil {
-		return "", "", err
+		return nil, err
 	}
 	if length == nil || *length <= 0 {
-		return "", "", userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
+		return nil, userError{http.StatusBadRequest, "Enter a positive duration, such as 15m."}
 	}
 	changed, err := limits.Close(r.Context(), s.client, key, *length)
-	if !changed {
-		return "", "The action had no effect: the key is already closed for longer. Reopen it first.", err
-	}
-	return "The key was closed.", "", err
-}
-
-func (s *Handler) reopenKey(ctx context.Context, key string) (done, noEffect string, err error) {
-	changed, err := limits.Close(ctx, s.client, key, 0)
-	if !changed {
-		return "", "The action had no effect: this key itself was not closed.", err
-	}
-	return "The key was reopened.", "", err
+	return limitsResult(changed, "closed"), err
 }
 
 // field parses the named form field with read. It returns nil if the field is blank, and a userError if it is invalid.

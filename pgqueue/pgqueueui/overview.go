@@ -2,53 +2,33 @@ package pgqueueui
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// maxSelections limits the number of entries in activities.cached, which has one for each filter of the overview page that a user has
-// viewed. If the map is full, it is cleared before another entry is added.
-const maxSelections = 100
-
-// activities holds a cache of the throughput and latency for each selection (queue or task type, and period) that a user has viewed.
-type activities struct {
-	background *background
-	client     *pgqueue.Client
-
-	mu     sync.Mutex
-	cached map[selection]*cache[activity]
-}
-
-func (a *activities) of(s selection) *cache[activity] {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.cached[s] == nil {
-		if len(a.cached) >= maxSelections {
-			clear(a.cached)
-		}
-		a.cached[s] = newCache(a.background, func(ctx context.Context) (*activity, error) { return countActivity(ctx, a.client, s) })
-	}
-	return a.cached[s]
-}
-
 // overviewData is the data of the overview page.
 type overviewData struct {
 	selection
 
-	Counted  *counts // nil until both the task counts and Activity have been loaded
+	// Activity is nil until the page has all its numbers. The page of a task type has no Counted, because those counts are not by type.
 	Activity *activity
+	Counted  *counts
 	Findings []finding
 	Pauses   pauses
-	// Rows has one entry per queue. Shown holds the numbers of the selected queue, or the sum of all rows if no queue is selected. Even if
-	// a task type is selected, the current task counts in both fields include tasks of all types.
+	// Rows has one entry per queue. Shown holds the numbers of the selected queue, or the sum of all rows if no queue is selected.
 	Rows  []queueRow
 	Shown queueRow
 	All   int // number of matching queues, including those left out of Rows to stay within maxListed
+
+	states stateCounts // of the selection
+}
+
+// Count returns the number of the selection's tasks that are in a state.
+func (d overviewData) Count(state pgqueue.TaskStatus) tasksOf {
+	return tasksOf{stateCount(d.states[string(state)]), d.Queue, d.Type, state}
 }
 
 // queueRow holds a queue's current task counts, its rates per minute and its activity in the selected period.
@@ -72,14 +52,22 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 	if d.Pauses, err = s.pauses(r.Context()); err != nil {
 		return view{}, err
 	}
-	var counted, activityAge freshness
-	d.Counted, counted = s.counts.read(r.Context())
-	d.Activity, activityAge = s.activities.of(d.selection).read(r.Context())
-	if d.Counted == nil || d.Activity == nil {
-		d.Counted = nil // the page needs both the counts and the activity, so show it as still loading
-	} else {
+	var counted freshness
+	d.Activity, counted = s.activities.of(d.selection).read(r.Context())
+	if d.Type == "" {
+		var age freshness
+		d.Counted, age = s.counts.read(r.Context())
+		counted = age.and(counted)
+	}
+	switch {
+	case d.Activity == nil:
+	case d.Type != "":
+		d.arrangeType()
+	case d.Counted == nil:
+		d.Activity = nil
+	default:
 		d.arrange()
-		d.Findings = withOffers(d.Counted.Findings, d.Pauses)
+		d.Findings = slices.Concat(withOffers(d.Counted.Findings, d.Pauses), d.Counted.undeclaredQueues(d.Pauses))
 	}
 	title := "Queues"
 	if chosen := cmp.Or(d.Queue, d.Type); chosen != "" {
@@ -91,7 +79,7 @@ func (s *Handler) overview(r *http.Request) (view, error) {
 			d.Findings[i].ReadOnly = true
 		}
 	}
-	return view{template: "overview", title: title, data: d, counted: counted.and(activityAge)}, err
+	return view{template: "overview", title: title, data: d, counted: counted}, err
 }
 
 // Notices returns the pauses that the page must show in a separate notice. It omits those for which an entry of d.Findings already shows a
@@ -103,7 +91,7 @@ func (d overviewData) Notices() pauses {
 	})
 }
 
-// arrange fills in Rows, Shown and All, by joining the counts, activity and workers of each selected queue.
+// arrange fills in Rows, Shown, All and states, by joining the counts, activity and workers of each selected queue.
 func (d *overviewData) arrange() {
 	for _, stat := range d.Counted.Queues {
 		row := queueRow{QueueStat: stat, rates: d.Activity.rates[stat.Queue]}
@@ -111,7 +99,7 @@ func (d *overviewData) arrange() {
 		if i >= 0 {
 			row.Recent = d.Activity.Queues[i]
 		}
-		if d.Type != "" && i < 0 || d.Queue != "" && d.Queue != stat.Queue {
+		if d.Queue != "" && d.Queue != stat.Queue {
 			continue
 		}
 		row.Waiting = d.Counted.Waiting[stat.Queue]
@@ -125,8 +113,9 @@ func (d *overviewData) arrange() {
 			}
 		}
 		d.Rows = append(d.Rows, row)
-		d.Shown.add(row)
+		d.Shown.Waits, d.Shown.Workers = max(d.Shown.Waits, row.Waits), row.Workers
 	}
+	d.states = d.Counted.byState(d.Queue)
 	d.Shown.Recent, d.Shown.rates = d.Activity.Total, d.Activity.rates[""]
 	d.All = len(d.Rows)
 	d.Rows = busiest(d.Rows, func(r queueRow) int64 {
@@ -134,14 +123,14 @@ func (d *overviewData) arrange() {
 	})
 }
 
-func (q *queueRow) add(other queueRow) {
-	q.Ready += other.Ready
-	q.Waiting.Retrying += other.Waiting.Retrying
-	q.Waiting.Scheduled += other.Waiting.Scheduled
-	q.Waiting.Blocked += other.Waiting.Blocked
-	q.Running += other.Running
-	q.Waits = max(q.Waits, other.Waits)
-	q.Workers = other.Workers
+// arrangeType is arrange for the page of a task type, whose rows have only the activity.
+func (d *overviewData) arrangeType() {
+	for _, recent := range d.Activity.Queues {
+		d.Rows = append(d.Rows, queueRow{QueueStat: pgqueue.QueueStat{Queue: *recent.Queue}, Recent: recent})
+	}
+	d.Shown.Recent, d.Shown.rates = d.Activity.Total, d.Activity.rates[""]
+	d.states, d.All = d.Activity.states, len(d.Rows)
+	d.Rows = busiest(d.Rows, func(r queueRow) int64 { return r.Recent.Created })
 }
 
 func (s *Handler) workers(r *http.Request) (view, error) {

@@ -26,10 +26,10 @@ func (t target) URL(do string) string {
 	return "pause?" + url.Values{"do": {do}, t.Kind: {t.Name}}.Encode()
 }
 
-// page returns the address of the page that shows the target.
-func (t target) page() string {
+// page returns the address of the page that shows the target. For a fairness key, it repeats the search in the form's field "key".
+func (t target) page(form url.Values) string {
 	if t.Kind == "fairness" {
-		return "fairness?"
+		return "fairness?" + url.Values{"key": form["key"]}.Encode()
 	}
 	return "?" + url.Values{t.Kind: {t.Name}}.Encode()
 }
@@ -68,19 +68,18 @@ func (s *Handler) pauses(ctx context.Context) (all pauses, err error) {
 // Has reports whether a target is paused.
 func (p pauses) Has(kind, name string) bool { return slices.Contains(p, target{kind, name}) }
 
-// pauseRequest returns the queue, task type or fairness key that a form names, and whether to pause or resume it. kinds lists the form
-// fields that may hold the name. The first of these fields that is not empty is used.
-func pauseRequest(form url.Values, kinds ...string) (t target, pause bool, err error) {
+// pauseRequest returns the queue, task type or fairness key that a form names, and whether to pause or resume it.
+func pauseRequest(form url.Values) (t target, pause bool, err error) {
 	do := form.Get("do")
 	if do != "pause" && do != "resume" {
 		return t, false, unknownAction(do)
 	}
-	for _, kind := range kinds {
+	for _, kind := range []string{"queue", "type", "fairness"} {
 		if name := form.Get(kind); name != "" {
 			return target{kind, name}, do == "pause", nil
 		}
 	}
-	return t, false, userError{http.StatusBadRequest, "The form does not name a " + strings.Join(kinds, " or ") + " to " + do + "."}
+	return t, false, userError{http.StatusBadRequest, "The form does not name a queue, task type or fairness key to " + do + "."}
 }
 
 // promptData is the data of a page that confirms an action on something other than tasks.
@@ -91,12 +90,14 @@ type promptData struct {
 	Path         string
 	Fields       map[string]string
 	Button, Back string
+	// Reason is what the user entered, if the form is shown again.
+	Reason string
 	// Tasks are examples of the affected tasks.
 	Tasks []pgqueue.TaskSummary
 }
 
 func (s *Handler) confirmPause(r *http.Request) (view, error) {
-	t, pause, err := pauseRequest(r.Form, "queue", "type", "fairness")
+	t, pause, err := pauseRequest(r.Form)
 	if err != nil {
 		return view{}, err
 	}
@@ -104,7 +105,7 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	q := promptData{Back: "./" + t.page(), Button: "Resume " + t.String(), Description: "Its tasks can start again."}
+	q := promptData{Back: "./" + t.page(r.Form), Button: "Resume " + t.String(), Description: "Its tasks can start again."}
 	state := "not paused"
 	if pause {
 		state, q.Button = "already paused", "Pause "+t.String()
@@ -114,11 +115,15 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 		q.Description = "This would have no effect."
 		return view{template: "ask", title: "The " + t.String() + " is " + state, data: q}, nil
 	}
+	q.Path, q.Fields, q.Reason = "pause", map[string]string{"do": r.Form.Get("do"), t.Kind: t.Name}, r.PostForm.Get("reason")
+	if search := r.Form.Get("key"); search != "" {
+		q.Fields["key"] = search
+	}
 	filter := t.filter()
 	filter.Statuses, filter.TimeLimit = ready, bulk.PageTime
 	page, err := s.client.FindTasks(r.Context(), filter, maxExamples, nil)
 	if err != nil {
-		return view{}, err
+		return s.withProblem(view{template: "ask", title: q.Button + "?", data: q}, err)
 	}
 	if q.Tasks, err = s.client.ListTasks(r.Context(), page.TaskIDs); err != nil {
 		return view{}, err
@@ -126,7 +131,6 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	if len(q.Tasks) == 0 && page.NextID == nil {
 		q.Warning = "No waiting task has this " + targetNouns[t.Kind] + ", so this has no effect until one does."
 	}
-	q.Path, q.Fields = "pause", map[string]string{"do": r.Form.Get("do"), t.Kind: t.Name}
 	if _, tenant, _ := strings.Cut(t.Name, ":"); t.Kind == "fairness" && tenant == "*" {
 		q.Fields["exact"], q.Tasks = "true", nil // the search has read the key as a class
 		q.Warning = "This applies only to the key that is literally " + t.Name + ", not to all keys of that class."
@@ -134,20 +138,20 @@ func (s *Handler) confirmPause(r *http.Request) (view, error) {
 	return view{template: "ask", title: q.Button + "?", data: q}, nil
 }
 
-// changePause returns a page handler that pauses or resumes a queue, task type or fairness key, and then redirects to the page that shows
-// it. kinds lists the values of target.Kind that the handler accepts.
-func (s *Handler) changePause(kinds ...string) func(*http.Request) (view, error) {
-	return func(r *http.Request) (view, error) {
-		t, pause, err := pauseRequest(r.PostForm, kinds...)
-		if err != nil {
-			return view{}, err
-		}
-		changed, err := s.setPaused(r.Context(), t, pause, checked(r.PostForm, "exact"))
-		if !changed {
-			return view{location: t.page() + "&" + unchanged}, err
-		}
-		return view{location: t.page()}, err
+// changePause pauses or resumes a queue, task type or fairness key, and then redirects to the page that shows it.
+func (s *Handler) changePause(r *http.Request) (view, error) {
+	t, pause, err := pauseRequest(r.PostForm)
+	if err != nil {
+		return view{}, err
 	}
+	changed, err := s.setPaused(r.Context(), t, pause, checked(r.PostForm, "exact"))
+	switch {
+	case err != nil:
+		return s.showAgain(r, s.confirmPause, err)
+	case !changed:
+		return view{location: t.page(r.Form) + "&" + unchanged}, nil
+	}
+	return view{location: t.page(r.Form)}, nil
 }
 
 func (s *Handler) setPaused(ctx context.Context, t target, pause, exact bool) (changed bool, err error) {

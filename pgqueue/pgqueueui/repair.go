@@ -13,8 +13,9 @@ import (
 type obstacles struct {
 	Stuck   *pgqueue.StuckHandler
 	Notices pauses
-	// Unserved is set if the task is due, and no worker serves its queue.
-	Unserved bool
+	// Unserved is set if the task is due, and no worker declares its queue. Undeclared then names a worker that declares no queues, if any.
+	Unserved   bool
+	Undeclared string
 }
 
 func (s *Handler) obstacles(ctx context.Context, d *taskData) (o obstacles, err error) {
@@ -35,25 +36,30 @@ func (s *Handler) obstacles(ctx context.Context, d *taskData) (o obstacles, err 
 	if d.WaitsFor != nil || time.Until(d.RunAfter) > 0 {
 		return o, nil
 	}
-	served, err := s.servedQueues(ctx)
+	workers, err := s.client.Workers(ctx)
+	if i := slices.IndexFunc(workers, declaresNoQueues); i >= 0 {
+		o.Undeclared = workers[i].Worker
+	}
+	served := declaredQueues(workers)
 	o.Unserved = !slices.Contains(served, d.Queue) && !slices.Contains(served, "*")
 	return o, err
 }
 
-// servedQueues returns the queues that live workers serve. The result includes "*" if a worker serves all queues, or has not declared its
-// queues.
-func (s *Handler) servedQueues(ctx context.Context) (queues []string, err error) {
+// servedQueues returns the declaredQueues of the current workers.
+func (s *Handler) servedQueues(ctx context.Context) ([]string, error) {
 	workers, err := s.client.Workers(ctx)
+	return declaredQueues(workers), err
+}
+
+// declaredQueues returns the queues that the live workers declare. The result includes "*" if a worker serves all queues.
+func declaredQueues(workers []pgqueue.WorkerSession) (queues []string) {
 	for _, w := range workers {
-		if w.Expired || w.LostAt != nil {
-			continue
-		}
-		if queues = append(queues, w.Queues...); w.Queues == nil {
-			queues = append(queues, "*")
+		if !w.Expired && w.LostAt == nil {
+			queues = append(queues, w.Queues...)
 		}
 	}
 	slices.Sort(queues)
-	return slices.Compact(queues), err
+	return slices.Compact(queues)
 }
 
 // offered returns the actions that can have an effect on the task. It omits the actions that delete a step or signal, because the task page

@@ -83,25 +83,35 @@ func (d tasksData) Unfolded() bool {
 	return slices.ContainsFunc(foldedFields, func(name string) bool { return d.Form.Get(name) != "" })
 }
 
+// Exact reports whether the search has a name or key, which must match exactly.
+func (d tasksData) Exact() bool {
+	f := d.Filter
+	return cmp.Or(f.TaskName, f.Queue, f.ActiveKey, f.ResourceKey, f.FairnessKey, f.SequenceKey, f.AwaitedSignal) != ""
+}
+
 func (s *Handler) tasks(r *http.Request) (view, error) {
 	query := r.URL.Query()
-	if id := strings.TrimSpace(query.Get("id")); id != "" {
-		parsed, err := s.lookUpID(r.Context(), id)
-		return view{location: "tasks/" + parsed.String()}, err
-	}
 	if query.Get("order") == "due" && !query.Has("status") {
 		query.Set("status", string(pgqueue.Ready)) // also keeps bulk actions from reaching finished tasks
 	}
 	data := tasksData{Form: r.URL.Query(), Age: query.Get("created")}
 	var err error
-	if data.Filter, err = s.allowedFilter(query); err != nil {
-		return view{}, err
+	data.Filter, err = s.allowedFilter(query)
+	form := view{template: "tasks", title: "Tasks", data: data, foundNothing: true}
+	if text := strings.TrimSpace(query.Get("id")); text != "" {
+		var id pgqueue.TaskID
+		if id, err = s.lookUpID(r.Context(), text); err == nil {
+			return view{location: "tasks/" + id.String()}, nil
+		}
+	}
+	if err != nil {
+		return s.withProblem(form, err)
 	}
 	search := searchOf(query)
 	data.All, data.Export, data.Actions = bulkLinks(search, data.Filter), "export?"+search.Encode(), actionsFor(data.Filter.Statuses...)
 	page, err := s.findPage(r.Context(), &data, query)
 	if err != nil {
-		return view{}, err
+		return s.withProblem(form, err)
 	}
 	if data.Tasks, err = s.client.ListTasks(r.Context(), page.ids); err != nil {
 		return view{}, err
@@ -114,7 +124,7 @@ func (s *Handler) tasks(r *http.Request) (view, error) {
 		fresh = s.countMatches(r.Context(), &data, search)
 		fresh.Err = cmp.Or(fresh.Err, err)
 	}
-	return view{template: "tasks", title: "Tasks", data: data, counted: fresh}, nil
+	return view{template: "tasks", title: "Tasks", data: data, counted: fresh, foundNothing: data.Shown == 0 && data.NextURL == ""}, nil
 }
 
 // setContinuation adds the number of tasks in d.Tasks to the counts from earlier requests, and stores the totals in d.Found and d.Shown. If
@@ -152,6 +162,8 @@ func (s *Handler) lookUpID(ctx context.Context, text string) (pgqueue.TaskID, er
 	id, err := taskID(text)
 	if err != nil && parse.IsIDSuffix(text) {
 		return s.client.ExpandID(ctx, text)
+	} else if err == nil {
+		_, err = s.client.ExplainTask(ctx, id) // fails if there is no such task
 	}
 	return id, err
 }

@@ -11,6 +11,31 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
+// stateCount adds display methods to a count that may be capped.
+type stateCount pgqueue.StateCount
+
+// Text formats the count.
+func (c stateCount) Text() string {
+	switch {
+	case c.Capped && c.Tasks == 0:
+		return "?"
+	case c.Capped:
+		return number(c.Tasks) + "+"
+	}
+	return number(c.Tasks)
+}
+
+// Hint explains a count that is not exact.
+func (c stateCount) Hint() string {
+	switch {
+	case c.Capped && c.Tasks == 0:
+		return "too many tasks to count"
+	case c.Capped:
+		return "at least this many"
+	}
+	return ""
+}
+
 // stateCounts has the number of tasks by state.
 type stateCounts map[string]pgqueue.StateCount
 

@@ -21,14 +21,8 @@ func (d tasksData) Choices() []stateChoice {
 	var ready, others []stateChoice
 	for _, state := range states.All {
 		c := stateChoice{State: state, Checked: slices.Contains(d.Filter.Statuses, state)}
-		switch count, counted := d.Counts[string(state)]; {
-		case !counted:
-		case count.Capped && count.Tasks == 0:
-			c.Count, c.Hint = "?", "too many tasks to count"
-		case count.Capped:
-			c.Count, c.Hint = number(count.Tasks)+"+", "at least this many"
-		default:
-			c.Count = number(count.Tasks)
+		if count, counted := d.Counts[string(state)]; counted {
+			c.Count, c.Hint = stateCount(count).Text(), stateCount(count).Hint()
 		}
 		if states.Within(state, pgqueue.Ready) {
 			c.Part = state != pgqueue.Ready

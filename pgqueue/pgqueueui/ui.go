@@ -50,8 +50,8 @@ type Handler struct {
 	background *background
 	counts     *cache[counts]
 	causes     *cache[causes]
-	activities activities
-	tenants    fairnessLists
+	activities *caches[selection, activity]
+	tenants    *caches[fairnessSearch, []pgqueue.FairnessStat]
 
 	bulkMu      sync.Mutex
 	bulkActions map[string]*bulkAction
@@ -68,31 +68,32 @@ func New(client *pgqueue.Client, options Options) *Handler {
 	b := newBackground()
 	s := &Handler{
 		client: client, options: options, background: b,
-		counts:      newCache(b, func(ctx context.Context) (*counts, error) { return countAll(ctx, client) }),
-		causes:      newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
-		activities:  activities{background: b, client: client, cached: map[selection]*cache[activity]{}},
-		tenants:     newFairnessLists(b, client),
+		counts:     newCache(b, func(ctx context.Context) (*counts, error) { return countAll(ctx, client) }),
+		causes:     newCache(b, func(ctx context.Context) (*causes, error) { return countCauses(ctx, client) }),
+		activities: newCaches(b, func(ctx context.Context, of selection) (*activity, error) { return countActivity(ctx, client, of) }),
+		tenants: newCaches(b, func(ctx context.Context, of fairnessSearch) (*[]pgqueue.FairnessStat, error) {
+			return of.list(ctx, client)
+		}),
 		bulkActions: map[string]*bulkAction{},
 	}
 	pages := http.NewServeMux()
-	pages.Handle("GET /{$}", s.page(s.overview))
-	pages.Handle("POST /queues", s.writePage(s.changePause("queue")))
+	pages.Handle("GET /{$}", s.searchPage(s.overview))
 	pages.Handle("GET /pause", s.writePage(s.confirmPause))
-	pages.Handle("POST /pause", s.writePage(s.changePause("queue", "type", "fairness")))
+	pages.Handle("POST /pause", s.writePage(s.changePause))
 	pages.Handle("GET /errors", s.page(s.errors))
 	pages.Handle("GET /halts", s.page(s.halts))
-	pages.Handle("GET /tasks", s.page(s.tasks))
+	pages.Handle("GET /tasks", s.searchPage(s.tasks))
 	pages.Handle("GET /tasks/{id}", s.page(s.task))
 	pages.HandleFunc("GET /tasks/{id}/{document}", s.document)
 	pages.HandleFunc("GET /export", s.export)
 	pages.Handle("GET /fairness", s.page(s.fairness))
-	pages.Handle("GET /keys", s.page(s.keys))
+	pages.Handle("GET /keys", s.searchPage(s.keys))
 	pages.Handle("POST /keys", s.writePage(s.changeLimits))
 	pages.Handle("GET /schedules", s.page(s.schedules))
 	pages.Handle("GET /schedule", s.writePage(s.confirmSchedule))
 	pages.Handle("POST /schedules", s.writePage(s.changeSchedule))
 	pages.Handle("GET /workers", s.page(s.workers))
-	pages.Handle("GET /audit", s.page(s.audit))
+	pages.Handle("GET /audit", s.searchPage(s.audit))
 	pages.Handle("GET /audit/{id}", s.page(s.auditEntry))
 	pages.Handle("GET /sweeps", s.writePage(s.prepareBulk))
 	pages.Handle("GET /sweeps/{id}", s.writePage(s.showBulk))
@@ -115,9 +116,7 @@ func (s *Handler) Close() { s.background.close() }
 func (s *Handler) expire() {
 	s.counts.expire()
 	s.causes.expire()
-	for _, list := range s.tenants {
-		list.expire()
-	}
+	s.tenants.expire()
 }
 
 // view is the result of a page handler: a template to render, or a redirect.
@@ -132,6 +131,11 @@ type view struct {
 	location string
 	// status is the HTTP status, if that is not 200.
 	status int
+	// problem says what is wrong with the input of the page's form; see withProblem.
+	problem string
+	// foundNothing is set if a search has ended without a match, and withoutSpaces is the URL of a similar search; see searchPage.
+	foundNothing  bool
+	withoutSpaces string
 }
 
 // userError is an error that the user can correct, with its HTTP status.
@@ -143,6 +147,9 @@ type userError struct {
 func (f userError) Error() string { return f.text }
 
 func unknownAction(name string) error {
+	if name == "" { // a proxy that asks for a sign-in drops the form, and then returns to the form's address
+		return userError{http.StatusBadRequest, "This request names no action, so it did nothing. If you had to sign in again, send the form again."}
+	}
 	return userError{http.StatusBadRequest, "There is no action " + strconv.Quote(name) + "."}
 }
 
@@ -166,18 +173,27 @@ func (s *Handler) page(load func(*http.Request) (view, error)) http.Handler {
 	})
 }
 
-func (s *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
-	var known userError
-	status, text := http.StatusServiceUnavailable, s.options.Explain(err)
+// describe returns the HTTP status and the message for an error. The status is 503 unless the request is at fault.
+func (s *Handler) describe(err error) (status int, text string) {
+	if known, ok := errors.AsType[userError](err); ok {
+		return known.status, known.text
+	}
+	status = http.StatusServiceUnavailable
 	switch {
-	case errors.As(err, &known):
-		status, text = known.status, known.text
 	case errors.Is(err, pgqueue.ErrUnknownTask):
 		status = http.StatusNotFound
 	case errors.Is(err, pgqueue.ErrInvalidState):
 		status = http.StatusConflict
 	case errors.Is(err, pgqueue.ErrInvalidArgument), errors.Is(err, pgqueue.ErrInvalidKey):
 		status = http.StatusBadRequest
+	}
+	return status, s.options.Explain(err)
+}
+
+func (s *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
+	status, text := s.describe(err)
+	switch {
+	case status != http.StatusServiceUnavailable:
 	case r.Context().Err() != nil:
 		return // the client has disconnected
 	case errors.Is(err, context.DeadlineExceeded):

@@ -16,6 +16,8 @@ import (
 func TestCodeKeepsBackticksInNames(t *testing.T) {
 	for _, want := range [][]string{
 		{"Check the worker's log."},
+		{"Start a worker for queue a`b. Or run ", "select f('a`b')", "."},
+		{"Start a worker for queue `a. Or run ", "select f()", "."},
 		{"", "select pgqueue.resume_queue('a`b')", ""},
 		{"It's paused: ", "select f('it''s `x`', E'\\\\')", ", then ", "grant r to \"o'`\"", "."},
 	} {

@@ -2,7 +2,8 @@ create or replace function pgqueue.list_fairness_keys(
 	queue text default null,
 	order_by text default null,
 	max_keys integer default null,
-	namespace text default null)
+	namespace text default null,
+	key_contains text default null)
 returns setof pgqueue.fairness_stat
 language plpgsql
 stable
@@ -15,6 +16,7 @@ declare
 	v_namespace text := pgqueue._authorized('list_fairness_keys', list_fairness_keys.namespace);
 	v_now timestamptz := pgqueue._now();
 	v_max integer := coalesce(list_fairness_keys.max_keys, 100);
+	v_search text := pgqueue._loose_text(list_fairness_keys.key_contains);
 begin
 	if v_max not between 1 and 1000 then
 		raise exception using errcode = '22023', message = format('max_keys is %s, it must be from 1 to 1000', v_max);
@@ -39,7 +41,7 @@ begin
 		select p.*, row_number() over (order by case when list_fairness_keys.order_by = 'wait' then p.due end, p.ready desc, p.due, p.queue,
 			p.fairness_key) as rank
 		from pending p
-		where p.keys > 0
+		where p.keys > 0 and (v_search is null or position(v_search in pgqueue._loose_text(p.fairness_key)) > 0)
 	)
 	select r.queue::text, r.fairness_key::text, w.weight, r.ready, r.blocked, r.scheduled, r.running, v_now - r.due
 	from ranked r
@@ -56,5 +58,5 @@ end
 $$;
 comment on function pgqueue.list_fairness_keys is
 'Lists the fairness keys with the largest backlog or the longest wait, one row per queue and key. In a queue that has keys, the tasks without one get a row too. The counts are exact, so it reads all pending tasks of the namespace. The scheduled count includes tasks in backoff and suspended tasks.
-queue: default all. order_by: backlog (default) or wait. max_keys: 1 to 1000, default 100. namespace: default ''default''.
+queue: default all. key_contains: only keys that contain this text, ignoring letter case and spaces. order_by: backlog (default) or wait. max_keys: 1 to 1000, default 100. namespace: default ''default''.
 Errors: 22023 bad argument.';

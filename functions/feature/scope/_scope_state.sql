@@ -8,6 +8,7 @@ select p_key, r.capacity, r.rate, r.per,
 	case when p_key not like '%:*' then cardinality(r.holders) end,
 	pgqueue._count_waiting(p_namespace, p_key),
 	r.opens_at,
-	pgqueue._running_json(p_namespace, r.holders)
+	pgqueue._running_json(p_namespace, r.holders),
+	case when r.closed_until > p_now then r.closed_until end
 from pgqueue._resource_capacity(p_namespace, array[row(p_key, /* tasks */ '{}')::pgqueue._slot_request], p_now) r
 $$;

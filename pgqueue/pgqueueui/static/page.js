@@ -1,47 +1,5 @@
-// htmx performs the live updates. This script lets the user pause them, and draws the charts from the chart data table.
+// This script adds small conveniences to the forms, and draws the charts from the chart data table.
 "use strict";
-
-const updates = document.getElementById("updates");
-const trouble = document.getElementById("trouble");
-
-if (updates && document.querySelector("#live[hx-get]")) {
-  updates.hidden = false;
-  const show = (on) => updates.setAttribute("aria-pressed", on);
-  show(sessionStorage.getItem("updates") !== "off");
-  updates.addEventListener("click", () => {
-    const on = updates.getAttribute("aria-pressed") !== "true";
-    sessionStorage.setItem("updates", on ? "on" : "off");
-    show(on);
-  });
-}
-
-// The browser fails a page's requests when the user leaves it, which htmx would report as an error. An aborted request is not one.
-let leaving = false;
-window.addEventListener("pagehide", () => {
-  leaving = true;
-  for (const element of document.querySelectorAll(".htmx-request")) element.dispatchEvent(new Event("htmx:abort"));
-});
-window.addEventListener("pageshow", () => {
-  leaving = false;
-});
-
-document.addEventListener("htmx:before:request", (event) => {
-  const byTimer = event.target.id === "live";
-  if (leaving || (byTimer && (document.hidden || updates.getAttribute("aria-pressed") !== "true"))) event.preventDefault();
-});
-
-function showError(text) {
-  trouble.hidden = text === "";
-  if (trouble.textContent !== text) trouble.textContent = text;
-}
-document.addEventListener("htmx:error", () => showError("The server is not responding. The data may be out of date."));
-document.addEventListener("htmx:response:error", (event) => {
-  showError(event.detail.ctx.response.status === 401 ? "You are signed out. Reload the page." : "The last update failed. The data may be out of date.");
-});
-document.addEventListener("htmx:after:swap", () => {
-  showError("");
-  draw();
-});
 
 document.getElementById("all")?.addEventListener("change", (event) => {
   for (const box of document.querySelectorAll("#found tbody input")) box.checked = event.target.checked;
@@ -140,6 +98,7 @@ function redraw() {
 }
 
 draw();
+document.addEventListener("htmx:after:swap", draw);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", redraw);
 new ResizeObserver(() => {
   for (const [plot, chart] of charts) {
