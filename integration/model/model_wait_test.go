@@ -125,7 +125,8 @@ func (m *model) advanceFollower(t *task) bool {
 	case !ahead.pending() && (m.maintained || m.ended[ahead] && !m.strict && !t.expiredBy(m.now) || m.seen[t.id].reason("task") == ""):
 		t.follows = nil
 		m.inheritBackoff(t, ahead)
-		if ahead.is(failed, lost, discarded) && !ahead.expiredBy(t.created) {
+		if ahead.is(failed, lost, discarded) && !ahead.expiredBy(t.created) &&
+			ahead.failureTask == nil && !t.created.Before(ahead.created) {
 			t.inheritSignals(ahead)
 		}
 	default:
