@@ -61,12 +61,14 @@ var readChecks = map[string]func(s *site, id string, query url.Values){
 // previewsForm checks that a button leads to a confirmation form for the same action and target. It does not submit the form, which
 // useWritingControls tests separately.
 func previewsForm(s *site, _ string, query url.Values) {
+	dropStates(query)
 	if query.Get("do") == "discard-duplicates" {
 		s.previewsDuplicates("'{" + strings.Join(query["id"], ",") + "}'")
 		return
 	}
 	s.expect("it asks for confirmation", "document.querySelector('.sure')")
 	sent := s.parse("?" + eval[string](s, "String(new URLSearchParams(new FormData(document.querySelector('.sure').form)))")).Query()
+	dropStates(sent)
 	for name, values := range query {
 		// The form may send fewer values than the query has, because it omits selected tasks to which the action does not apply.
 		if !sent.Has(name) || slices.ContainsFunc(sent[name], func(v string) bool { return !slices.Contains(values, v) }) {
@@ -75,6 +77,13 @@ func previewsForm(s *site, _ string, query url.Values) {
 	}
 	if name := query.Get("queue") + query.Get("type") + query.Get("fairness"); name != "" {
 		s.wantTrue("the target", "exists (select from pgqueue.task where '"+name+"' in (queue, name, fairness_key))")
+	}
+}
+
+// dropStates reduces each "ID:STATE" of a form to the ID.
+func dropStates(form url.Values) {
+	for i, value := range form["id"] {
+		form["id"][i], _, _ = strings.Cut(value, ":")
 	}
 }
 

@@ -47,9 +47,9 @@ const findControls = `htmx.config.morphIgnore.push("data-kind"), [...document.qu
 	const names = link ? [...new Set(sent.keys())] : [...form.querySelectorAll("[type=hidden]")].map((i) => i.name).filter((n) => n !== "id");
 	const place = e.closest("main") ? document.body.dataset.page : "layout";
 	// These links carry the current search's parameters, so leave the parameters out of Kind. useSearches checks the links for each filter.
-	const repeatsSearch = e.closest("#with-all") || place === "bulk" && path === "tasks";
+	const repeatsSearch = e.closest("#with-all") || ["bulk", "confirm", "operated"].includes(place) && path === "tasks";
 	const query = url.hash || repeatsSearch ? ""
-		: names.filter((n) => !["do", "check_destination", "seen", "accepted"].includes(n)).sort().join("&");
+		: names.filter((n) => !["do", "check_destination", "seen", "accepted", "search"].includes(n)).sort().join("&");
 	e.dataset.kind = [place + ":", Route + (query && "?" + query), !url.hash && (sent.get("do") ?? form?.dataset.action)].filter(Boolean).join(" ");
 	const Fields = link ? [] : [...new Set([...form.querySelectorAll("[name]:not(button, [type=hidden])")].map((i) => i.name))];
 	return {Kind: e.dataset.kind, Route, URL: link ? url.href : "", Fields, Page: location.href};

@@ -120,3 +120,37 @@ func TestP9_HidePayloads(t *testing.T) {
 	shown.Get(t, "/tasks/"+encoded, http.StatusOK, placeholder)
 	shown.Get(t, "/operate?do=edit&id="+encoded, http.StatusConflict, "is encoded")
 }
+
+// The web UI reads and edits encoded payloads only if its client has the codec, and never sends or exports their text.
+func TestP8_WebUI(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	plain := NewClientEnv(t)
+	keyed, writable := withCodecKeys(t, plain, 1), pgqueueui.Options{AllowWrite: true}
+	with, without := ServeUI(t, keyed.Client, writable), ServeUI(t, plain.Client, writable)
+	id := enqueueCharge(t, keyed, 1).String()
+	enqueueCharge(t, keyed, 1)
+
+	with.Get(t, "/tasks/"+id, http.StatusOK, cardSecret)
+	for _, search := range []string{"payload=tok_", "payload_contains=" + url.QueryEscape(`{"Amount":1}`)} {
+		with.Get(t, "/tasks?"+search, http.StatusBadRequest, "codec")
+		with.Get(t, "/export?"+search, http.StatusBadRequest, "codec")
+		without.Get(t, "/tasks?"+search, http.StatusOK, "No matching tasks.")
+	}
+
+	edit := url.Values{"merge": {`{"Amount": 777}`}, "accepted": {""}}
+	form := func(ui UIEnv) string {
+		path := ui.Send(t, http.MethodGet, "/sweeps?do=edit&status=READY", nil, nil).RedirectPath(t)
+		ui.GetWhenLoaded(t, path, "Edit the payload of 2 tasks?")
+		return path
+	}
+	without.Send(t, http.MethodPost, form(without), edit, nil).WantText(t, "no effect on 2 tasks", "only a client with a codec")
+	with.GetWhenLoaded(t, with.Send(t, http.MethodPost, form(with), edit, nil).RedirectPath(t), "Done: 2 changed")
+	with.Get(t, "/tasks/"+id+"/payload", http.StatusOK, cardSecret, "777")
+
+	for _, ui := range []UIEnv{with, without} {
+		exported := ui.Get(t, "/export", http.StatusOK, codecKeyID(t, 1))
+		wantSame(t, "exported lines", strings.Count(exported, "\n"), 2)
+		wantSame(t, "plain text in the export", strings.Contains(exported, cardSecret), false)
+	}
+}

@@ -97,7 +97,7 @@ func TestUI_RetryGraph(t *testing.T) {
 		wantUnblocked(t, e, chain, unblocked)
 
 		chain = failedChain(t, e, "all "+ignore)
-		path := site.Send(t, http.MethodGet, "/sweeps?do=retry", nil, nil).RedirectPath(t)
+		path := site.Send(t, http.MethodGet, "/sweeps?do=retry&status=FAILED&status=DISCARDED", nil, nil).RedirectPath(t)
 		page := func() string { return site.Get(t, path, http.StatusOK) }
 		Eventually(t, func() bool { return strings.Contains(page(), "2 tasks will wait for a group") }, page)
 		site.Send(t, http.MethodPost, path, url.Values{"ignore_members": {ignore}}, nil)

@@ -222,7 +222,7 @@ func TestUI_Reader(t *testing.T) {
 		site.Get(t, path, http.StatusOK, id.String())
 	}
 	Eventually(t, func() bool { return strings.Contains(site.Get(t, "/", http.StatusOK), "Counted") }, func() string { return "no counts" })
-	if got := site.PostAction(t, "discard", id, nil); got.StatusCode < http.StatusBadRequest || !strings.Contains(got.Text, "permission denied") {
+	if got := site.PostAction(t, "discard", id, nil); got.StatusCode != http.StatusForbidden || !strings.Contains(got.Text, "permission denied") {
 		t.Errorf("%s\n%s", got.Status, got.Text)
 	}
 	e.WantStatus(t, id, gen.TaskStatusReady)

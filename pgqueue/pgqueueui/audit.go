@@ -117,3 +117,12 @@ func arguments(object json.RawMessage) string {
 	}
 	return strings.Join(pairs, ", ")
 }
+
+// copyOf returns the ID of the copy that an action has made of a task, or "" if it has made none.
+func copyOf(task pgqueue.AuditedTask) (string, error) {
+	var call struct {
+		CopyID string `json:"copy_id"`
+	}
+	err := json.Unmarshal(task.Arguments, &call)
+	return call.CopyID, err
+}

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
-	"github.com/pgqueue/pgqueue/internal/ops/states"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -51,6 +50,9 @@ type bulkProgress struct {
 	// Selection describes the search in words. Back is the URL of the search's results page.
 	Selection, Back string
 	Examples        []pgqueue.TaskSummary
+	// Omissions and Unfit are the matches that the action leaves out. Unfit counts by reason those that only the preview has found.
+	Omissions []omission
+	Unfit     map[string]int
 	// Counted is set once all matching tasks have been found, Started once the user has confirmed the action, and Ended once the action has
 	// finished without an error.
 	Counted, Started, Ended bool
@@ -58,13 +60,17 @@ type bulkProgress struct {
 	Waiting, Paused int
 	// CopiedBefore counts those that had a copy already, and Doubled those that were retried beside the holder of their active key.
 	CopiedBefore, Doubled int
-	Spread                time.Duration
+	// Stopping counts those whose workers were asked to stop them.
+	Stopping int
+	Spread   time.Duration
 	// Reasons counts the skipped and unchanged tasks by reason.
 	Reasons map[string]int
 	// Rejection is the error of the first task for which the action was rejected. Err says why the whole action stopped.
 	Rejection, Err string
 	// audited is Selection for the audit log, without the text of payloads.
 	audited string
+	// leftDuplicates is set if the action has skipped duplicates that are safe to discard.
+	leftDuplicates bool
 }
 
 // Busy reports whether background work is in progress, so that the page must keep refreshing.
@@ -87,19 +93,23 @@ func (s *Handler) prepareBulk(r *http.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	filter, err := s.allowedFilter(query)
+	searched, err := s.allowedFilter(query)
 	if err != nil {
 		return view{}, err
 	}
-	if filter = unconfirmed.Narrow(filter); len(filter.Statuses) == 0 {
+	if searched.DiscardReason != "" && slices.Contains(what.from, pgqueue.Discarded) && len(searched.Statuses) == 0 {
+		searched.Statuses = []pgqueue.TaskStatus{pgqueue.Discarded} // "Discarded because" selects that state
+	}
+	filter := unconfirmed.Narrow(searched)
+	if len(filter.Statuses) == 0 {
 		return view{}, userError{http.StatusBadRequest, fmt.Sprintf("%s applies only to tasks that are %s.", what.Label, joinWithOr(what.from))}
 	}
-	if filter.OmitFailureTasks {
-		what.Description += " Failure tasks and their children are left alone, unless you search for them by name."
+	if what.Name == "timeout" {
+		filter.AwaitedSignal = cmp.Or(filter.AwaitedSignal, "*") // also if the search has states
 	}
-	query.Del("do")
 	b := &bulkAction{start: time.Now(), filter: filter, bulkProgress: bulkProgress{
-		preview: preview{action: what}, ID: rand.Text(), Selection: describeFilter(query, filter), Back: "tasks?" + query.Encode(),
+		preview: preview{action: what, Why: query.Get("reason")}, ID: rand.Text(), Selection: describeFilter(query, filter),
+		Back: "tasks?" + listQuery(query), Omissions: omissions(what, searchOf(query), searched, filter),
 		Reasons: map[string]int{}, audited: describeFilter(query, filter, "payload", "payload_contains"),
 	}}
 	if what.Name == discardDuplicates.Name {
@@ -161,7 +171,11 @@ func (s *Handler) showBulk(r *http.Request) (view, error) {
 		return view{}, err
 	}
 	_, search, _ := strings.Cut(state.Back, "?")
-	state.offerDuplicates("sweeps", search)
+	if !state.Started {
+		state.offerDuplicates("sweeps", search)
+	} else if state.Ended && state.leftDuplicates {
+		state.OnlyDuplicates = duplicatesURL("sweeps", search, state.Why)
+	}
 	title := state.For(state.Count)
 	if state.Counted && state.Count == 0 {
 		title = state.Label + " would have no effect"
@@ -202,8 +216,10 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 			ids = b.ids
 		}
 	})
-	if v, err := s.reviewBulk(r, b, state, built, ids); err != nil || v.template != "" {
-		return v, err
+	if v, err := s.reviewBulk(r, b, state, built, ids); err != nil {
+		return s.askAgain(r, err, s.showBulk)
+	} else if v.template != "" {
+		return v, nil
 	}
 	if question, err := s.questionDestination(r, back.location, state.action, built, ids); err != nil || question.template != "" {
 		return question, err
@@ -213,7 +229,7 @@ func (s *Handler) startOrStopBulk(r *http.Request) (view, error) {
 	var first, differs bool
 	b.locked(func() {
 		if first = b.Counted && !b.Started; first {
-			b.Started, b.Spread, b.stop, b.input = true, spread, stop, input
+			b.Started, b.Spread, b.stop, b.input, b.Why = true, spread, stop, input, auditOf(r).Reason
 			if !built.SkipDuplicates || b.Name == "edit" && !checked(r.PostForm, "resume") {
 				b.Skipping = nil
 			}
@@ -260,82 +276,13 @@ func (b *bulkAction) locked(f func()) {
 	f()
 }
 
-// find is the first phase of a bulk action. It stores in b the IDs of the tasks that match b.filter and the preview of the action, or an
-// error message.
-func (s *Handler) find(b *bulkAction) {
-	if err := s.findAndPreview(s.background.ctx, b); err != nil {
-		b.locked(func() { b.Err = s.options.Explain(err) })
-	}
-}
-
-func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction) error {
-	ids, err := bulk.Find(ctx, s.client, b.filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
-	if err != nil {
-		return err
-	}
-	unconfirmed, err := b.unconfirmed(false)
-	if err != nil {
-		return err
-	}
-	if ids, err = unconfirmed.Select(ctx, s.client, ids); err != nil {
-		return err
-	}
-	signal := b.filter.AwaitedSignal
-	if signal == "*" {
-		signal = ""
-	}
-	return s.previewBulk(ctx, b, b.action, ids, signal)
-}
-
-// previewBulk stores the preview of these tasks in b, unless b has started.
-func (s *Handler) previewBulk(ctx context.Context, b *bulkAction, what action, ids []pgqueue.TaskID, step string) error {
-	unconfirmed, err := what.unconfirmed(false)
-	if err != nil {
-		return err
-	}
-	hashes, err := bulk.See(ctx, s.client, ids)
-	if err != nil {
-		return err
-	}
-	var some []pgqueue.TaskSummary
-	byType := states.Counts{}
-	err = bulk.Summaries(ctx, s.client, ids, func(tasks []pgqueue.TaskSummary) error {
-		some = append(some, tasks[:min(maxExamples-len(some), len(tasks))]...)
-		for _, t := range tasks {
-			byType.Add(t.Name, states.Of(t), 1)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	plan, err := bulk.Prepare(ctx, s.client, unconfirmed, ids)
-	if err != nil {
-		return err
-	}
-	p, err := s.preview(ctx, what, plan, ids, step)
-	if err != nil {
-		return err
-	}
-	p.ByType = byType.Table()
-	if len(ids) <= maxExamples {
-		p.seen = s.seenValues(hashes)
-	}
-	b.locked(func() {
-		if !b.Started {
-			b.preview, b.Examples, b.ids, b.hashes, b.Counted = p, some, ids, hashes, true
-		}
-	})
-	return nil
-}
-
 // apply is the second phase of a bulk action. It applies the confirmed action (built) to the tasks in b.ids, records the progress and any
 // error in b, and then expires the cached counts.
 func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 	plan, err := bulk.Prepare(ctx, s.client, built, b.ids)
 	if err == nil {
 		record := func(result bulk.Result) error {
-			b.locked(func() { b.record(result, s.options.Explain) })
+			b.locked(func() { b.record(result, s.explainInForm) })
 			return nil
 		}
 		_, err = plan.Apply(ctx, bulk.Options{
@@ -346,7 +293,7 @@ func (s *Handler) apply(ctx context.Context, b *bulkAction, built bulk.Action) {
 	b.locked(func() {
 		switch b.ids, b.hashes = nil, nil; {
 		case err == nil:
-			b.Ended = true
+			b.Ended, b.leftDuplicates = true, skippedDuplicates(plan)
 		case ctx.Err() != nil:
 			b.Err = "Stopped before the end. To continue, search again."
 		default:
@@ -372,6 +319,9 @@ func (s *bulkProgress) record(result bulk.Result, explain func(error) string) {
 		}
 		if result.Paused {
 			s.Paused++
+		}
+		if s.Name == "cancel" && result.Status == pgqueue.Running {
+			s.Stopping++
 		}
 	default:
 		s.Reasons[result.Reason]++

@@ -19,8 +19,8 @@ const maxQuestioned = 50_000
 type destinationData struct {
 	Consequences []bulk.Consequence
 	// Form has the submitted fields, which the page sends to Target again.
-	Form                 url.Values
-	Target, Back, Button string
+	Form           url.Values
+	Target, Button string
 }
 
 // questionDestination returns a page that asks again if the submitted form would strand tasks, and otherwise an empty view.
@@ -32,13 +32,10 @@ func (s *Handler) questionDestination(r *http.Request, target string, what actio
 	if err != nil {
 		return view{}, err
 	}
-	d := destinationData{Form: maps.Clone(r.PostForm), Target: target, Back: target, Button: what.For(len(ids)) + " anyway"}
+	d := destinationData{Form: maps.Clone(r.PostForm), Target: target, Button: what.For(len(ids)) + " anyway"}
 	if d.Consequences, err = plan.Unserved(r.Context()); len(d.Consequences) == 0 {
 		return view{}, err
 	}
 	d.Form.Del(checkDestination)
-	if d.Form.Has("id") {
-		d.Back += "?" + url.Values{"do": {what.Name}, "id": d.Form["id"]}.Encode()
-	}
 	return view{template: "destination", title: "No worker would run these tasks", data: d}, nil
 }

@@ -146,7 +146,7 @@ func field[T any](form url.Values, name string, read func(string) (T, error)) (*
 	}
 	value, err := read(form.Get(name))
 	if err != nil {
-		return nil, userError{http.StatusBadRequest, fmt.Sprintf("Invalid value %.100q for %s: %v.", form.Get(name), name, err)}
+		return nil, userError{http.StatusBadRequest, fmt.Sprintf("Invalid value %.100q for %s: %v.", form.Get(name), labelOf(name), err)}
 	}
 	return &value, nil
 }

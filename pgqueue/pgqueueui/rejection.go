@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -18,6 +19,8 @@ type submission struct {
 	Stale bool
 	// Change is what the form's edit would do.
 	Change *bulk.PayloadChange
+	// Refused has the tasks that the form's edit or copy would not apply to.
+	Refused *refused
 
 	status int
 }
@@ -30,10 +33,10 @@ func (p preview) Checked(name string) bool {
 // askAgain answers an error in the arguments of a submitted form by showing that form again, with the error and the user's input. show
 // loads the form's page. Other errors are returned, as is this one if the page no longer has a form.
 func (s *Handler) askAgain(r *http.Request, problem error, show func(*http.Request) (view, error)) (view, error) {
-	rejected := submission{Problem: s.options.Explain(problem), Form: r.PostForm, status: http.StatusBadRequest}
+	rejected := submission{Problem: s.explainInForm(problem), Form: r.PostForm, status: http.StatusBadRequest}
 	if known, ok := errors.AsType[userError](problem); ok {
 		rejected.Problem = known.text
-	} else if !errors.Is(problem, pgqueue.ErrInvalidArgument) {
+	} else if !isWrongInput(problem) {
 		return view{}, problem
 	}
 	v, hasForm, err := rejected.showIn(r, show)
@@ -41,6 +44,15 @@ func (s *Handler) askAgain(r *http.Request, problem error, show func(*http.Reque
 		return view{}, problem
 	}
 	return v, err
+}
+
+func isWrongInput(err error) bool {
+	return errors.Is(err, pgqueue.ErrInvalidArgument) || errors.Is(err, pgqueue.ErrInvalidKey)
+}
+
+func lacksPrivilege(err error) bool {
+	server := conn.ServerError(err)
+	return server != nil && server.Code == "42501"
 }
 
 // showIn loads a page with show, and fills its form with the submission.

@@ -1,8 +1,10 @@
 package pgqueueui
 
-// This file keeps an action from applying to a payload, or removing a part of one, that the operator has not seen.
+// This file keeps an action from applying to a payload, or removing a part of one, that the operator has not seen. It also tells beforehand
+// which tasks will refuse an edit or a copy.
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -19,7 +21,7 @@ import (
 const (
 	// seenField has "ID:hash" for each task.
 	seenField = "seen"
-	// acceptedField is empty, or the digest of the edit whose losses the form has shown.
+	// acceptedField is empty, or the digest of the edit whose losses and refusals the form has shown.
 	acceptedField = "accepted"
 )
 
@@ -64,7 +66,7 @@ func (p preview) Seen() []string {
 
 // Accepted returns the value of acceptedField.
 func (u submission) Accepted() string {
-	if u.Change == nil || u.Change.Losing == 0 {
+	if u.Refused == nil && (u.Change == nil || u.Change.Losing == 0) {
 		return ""
 	}
 	return editDigest(u.Form)
@@ -80,7 +82,7 @@ func editDigest(form url.Values) string {
 }
 
 // review returns nil if a submitted form may be performed. The form must be shown again if a payload in seen has changed, if the operator
-// has asked for a preview, or if it has not shown yet that its edit removes members.
+// has asked for a preview, or if it has not shown yet that its edit removes members or will be refused.
 func (s *Handler) review(r *http.Request, built bulk.Action, ids []pgqueue.TaskID, seen bulk.Seen) (*submission, error) {
 	changed, err := seen.Changed(r.Context(), s.client, ids)
 	if err != nil {
@@ -97,11 +99,53 @@ func (s *Handler) review(r *http.Request, built bulk.Action, ids []pgqueue.TaskI
 		if u.Change, err = built.PayloadChange(s.background.ctx, s.client, ids); err != nil {
 			return nil, err
 		}
+		if u.Form.Has(acceptedField) {
+			if u.Refused, err = s.rehearse(r.Context(), built, ids); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if !again && u.Accepted() == "" {
 		return nil, nil
 	}
 	return u, nil
+}
+
+// maxRehearsed limits the tasks on which an edit or a copy is tried out.
+const maxRehearsed = 1000
+
+// refused describes the tasks that an action with its final arguments would leave as they are.
+type refused struct {
+	Count   int
+	Reasons map[string]int
+	// Sample is the number of tasks that were checked, if those are not all.
+	Sample int
+	// All means that the action would change no task.
+	All bool
+}
+
+// rehearse returns nil if no task would be refused. It ignores duplicates, which the form has reported, and tasks in other statuses.
+func (s *Handler) rehearse(ctx context.Context, built bulk.Action, ids []pgqueue.TaskID) (*refused, error) {
+	r := &refused{Reasons: map[string]int{}}
+	if len(ids) > maxRehearsed {
+		ids, r.Sample = ids[:maxRehearsed], maxRehearsed
+	}
+	plan, err := bulk.Prepare(ctx, s.client, built, ids)
+	if err != nil {
+		return nil, err
+	}
+	found, err := plan.Preview(ctx, len(ids), nil)
+	for i, t := range found.UnfitExamples {
+		if plan.SkipReason(t.ID) == "" && slices.Contains(built.From, t.Status) {
+			r.Count++
+			r.Reasons[found.ExampleReasons[i]]++
+		}
+	}
+	if r.Count == 0 {
+		return nil, err
+	}
+	r.All = found.Fit == 0 && r.Sample == 0
+	return r, err
 }
 
 // Before returns the example's payload, for display.

@@ -138,6 +138,9 @@ func currentEvent(t *pgqueue.TaskInfo) event {
 		return e
 	}
 	title := map[pgqueue.TaskStatus]string{pgqueue.Failed: "Failed permanently", pgqueue.Lost: "Lost permanently", pgqueue.Discarded: "Discarded"}[t.Status]
+	if t.Status == pgqueue.Discarded && t.CancelRequestedAt != nil {
+		title = "Cancelled"
+	}
 	return event{At: instant(t.FinishedAt), Status: t.Status, Title: title, Note: waits.Parse(t.WaitsFor).Describe(t.Status)}
 }
 

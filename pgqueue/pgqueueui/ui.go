@@ -186,6 +186,8 @@ func (s *Handler) describe(err error) (status int, text string) {
 		status = http.StatusConflict
 	case errors.Is(err, pgqueue.ErrInvalidArgument), errors.Is(err, pgqueue.ErrInvalidKey):
 		status = http.StatusBadRequest
+	case lacksPrivilege(err):
+		status = http.StatusForbidden
 	}
 	return status, s.options.Explain(err)
 }

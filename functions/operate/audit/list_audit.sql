@@ -36,7 +36,8 @@ begin
 		-- An entry of the audit log can consist of several parts, which are the rows of audit_part with the same key. List each entry once,
 		-- under the ID of its oldest part. Its task count and end time are computed from all its parts.
 		return query
-		select h.id, h.started_at, s.ended_at, h.role_name, h.login_name, h.actor::text, h.action::text, h.reason, h.selection, h.arguments,
+		select h.id, h.started_at, s.ended_at, h.role_name, h.login_name, h.actor::text, h.action::text, h.reason, h.selection,
+			case when s.count > 1 then h.arguments - 'copy_id' else h.arguments end, -- each task has its own, in list_audit_tasks
 			s.count, (select t.task_id from pgqueue.audit_task t
 				where t.namespace = v_namespace and t.part_id = h.id order by t.number limit 1)
 		from (

@@ -118,7 +118,9 @@ func Discard() Action {
 	from := statuses(pgqueue.Ready, pgqueue.Failed, pgqueue.Lost)
 	return Action{From: from, Default: from, effect: ends, plan: func(_ context.Context, p *Plan) error {
 		p.refusal = func(ctx context.Context, t pgqueue.TaskSummary) (string, error) {
-			if t.Status == pgqueue.Discarded {
+			if t.Status == pgqueue.Discarded && p.action.JustSelected {
+				return "", nil // the search has found it as HALTING
+			} else if t.Status == pgqueue.Discarded {
 				if sequence, err := p.client.ExplainSequence(ctx, t.ID); err != nil || sequence != nil && sequence.Halts {
 					return "", err
 				}

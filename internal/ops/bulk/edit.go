@@ -77,7 +77,7 @@ func (p *Plan) rehearseEdits(ctx context.Context, r *rehearsed, edit pgqueue.Pay
 	return nil
 }
 
-// argumentError interprets the error of a call for the zero ID, which no task has. edit_task and copy_task check their arguments before
+// argumentError interprets the error of a call for the zero ID, which no task has. The repairs check their arguments before
 // they look for the task, so ErrUnknownTask means that the arguments are valid.
 func argumentError(err error) error {
 	if errors.Is(err, pgqueue.ErrUnknownTask) {

@@ -24,6 +24,7 @@ func (r *refusals) add(id pgqueue.TaskID, reason string) {
 	if _, rest, found := strings.Cut(reason, id.String()+", "); found {
 		reason = rest
 	}
+	reason = strings.Replace(strings.TrimPrefix(reason, "invalid state: "), "the payload of task "+id.String(), "its payload", 1)
 	if len(r.reasons) >= maxReasons && !slices.Contains(r.reasons, reason) {
 		reason = "another reason"
 	}

@@ -31,6 +31,10 @@ func Signal(name string, value json.RawMessage, options SignalOptions) Action {
 		a, send = Action{From: idleStatuses(), Default: failingStates()}, options.replaceSignal
 	}
 	a.effect, a.resumable = resumesIf(options.Retry), true
+	a.check = func(ctx context.Context, c *pgqueue.Client) error {
+		_, err := c.ExplainSignal(ctx, pgqueue.TaskID{}, name, value)
+		return argumentError(err)
+	}
 	a.plan = func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			r, err := send(ctx, p.client, pgqueue.Signal{Name: name, Value: value, TaskID: id})
@@ -109,6 +113,10 @@ func DeleteStep(name string, retry bool) Action {
 }
 
 func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, context.Context, pgqueue.TaskID, string) (bool, error)) Action {
+	check := func(ctx context.Context, c *pgqueue.Client) error {
+		_, err := remove(c, ctx, pgqueue.TaskID{}, name)
+		return argumentError(err)
+	}
 	plan := func(_ context.Context, p *Plan) error {
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			switch deleted, err := remove(p.client, ctx, id, name); {
@@ -123,5 +131,5 @@ func deletion(noun, name string, retry bool, remove func(*pgqueue.Client, contex
 		})
 		return nil
 	}
-	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), resumable: true, plan: plan}
+	return Action{From: idleStatuses(), Default: failingStates(), effect: resumesIf(retry), resumable: true, check: check, plan: plan}
 }
