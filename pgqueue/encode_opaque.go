@@ -65,7 +65,9 @@ func (s emptiedSearch) find(v reflect.Value) reflect.Type {
 func (s emptiedSearch) findInStruct(v reflect.Value) reflect.Type {
 	t := v.Type()
 	fields := slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return !isJSONMember(t, f) })
-	if len(fields) == 0 && s.hasData(v) {
+	// VisibleFields omits the fields of embedded structs that have one name in Go, although their tags can give them different names in JSON.
+	isNamed := func(f jsonField) bool { return f.name != "" }
+	if len(fields) == 0 && s.hasData(v) && !slices.ContainsFunc(jsonFields(t, "", false, nil), isNamed) {
 		return t
 	}
 	for _, field := range fields {
@@ -107,14 +109,14 @@ func zeroValue(t reflect.Type, addressable bool) reflect.Value {
 	return reflect.Zero(t)
 }
 
-// isJSONMember reports whether a visible field of the struct type t is an exported member of t's own JSON object.
+// isJSONMember reports whether a visible field of the struct type t is a member of t's own JSON object.
 func isJSONMember(t reflect.Type, field reflect.StructField) bool {
 	for depth := 1; depth < len(field.Index); depth++ {
 		if !isInlined(t.FieldByIndex(field.Index[:depth])) {
 			return false
 		}
 	}
-	return field.IsExported() && !isInlined(field)
+	return (field.IsExported() || field.Anonymous && pointee(field.Type).Kind() == reflect.Struct) && !isInlined(field)
 }
 
 // isInlined reports whether field is an embedded struct that JSON replaces with that struct's fields.

@@ -43,6 +43,10 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 
 		Labels map[string]string
 	}
+	type labels struct{ Labels map[string]string }
+	type Owner struct {
+		Labels map[string]string `json:"owner"`
+	}
 	created := Aggregate{[]string{"created"}}
 	// A third party declares Result, and its field CommandTag has only unexported fields.
 	sdk := pgconn.Result{CommandTag: pgconn.NewCommandTag("SELECT 1")}
@@ -73,6 +77,16 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{plain, struct {
 			Aggregate `json:"aggregate"`
 		}{created}, "Aggregate has only unexported"},
+		{plain, struct {
+			labels `json:"labels"`
+		}{labels{map[string]string{}}}, ""},
+		{plain, struct {
+			hidden `json:"hidden"`
+		}{hidden{1}}, "hidden has only unexported"},
+		{plain, struct {
+			labels
+			Owner
+		}{labels{map[string]string{}}, Owner{}}, ""},
 		{plain, sdk, ""},
 		{plain, nested{"eu", &sdk}, ""},
 		{plain, struct{ pgconn.Result }{sdk}, ""},

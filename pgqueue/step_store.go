@@ -97,7 +97,7 @@ func (s stepStore) transact(ctx context.Context, db *sql.DB, first string, f, sa
 	var options pgx.TxOptions
 	if first != "" {
 		options.BeginQuery = "begin; " + first + "; " + conn.HoldQuery //sql:connection
-		options.CommitQuery = conn.ReleaseQuery + "; commit"           //sql:connection
+		options.CommitQuery = conn.ReleaseQuery + "; commit"
 	}
 	return s.client.db.Transact(ctx, options, func(tx pgx.Tx) error {
 		if err := f(tx); err != nil {

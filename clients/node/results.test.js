@@ -35,6 +35,7 @@ const accepted = [
   [() => new Response('ok'), null],
   [() => Promise.all([new Response('ok')]), [null]],
   [() => Promise.allSettled([Promise.reject(new RangeError('full'))]), [{ status: 'rejected', reason: { name: 'RangeError', message: 'full' } }]],
+  [() => [new Error('a\0\ud800')], [{ name: 'Error', message: 'a\\0\ufffd' }]],
   [() => [new Date(0), new Order(), new Nothing(), Object.create(null), new URL('a:b')], ['1970-01-01T00:00:00.000Z', { id: 1 }, {}, {}, 'a:b']],
 ];
 

@@ -96,6 +96,13 @@ const cases = {
     const upload = steps.run('render', () => attempt === 2 || reacted).then(() => steps.run('upload', () => 'done'));
     return Promise.all([mail, upload]).catch(() => { thrown(); throw new RetryAfter(0); });
   }, ['sent', 'done']],
+  siblingFinishes: [async ({ steps, attempt }) => {
+    if (attempt === 2) return steps.run('ship', () => 'not shipped');
+    let thrown;
+    const reacted = new Promise((resolve) => { thrown = () => setImmediate(resolve); });
+    const other = steps.run('charge', () => reacted).then(() => steps.run('ship', () => 'shipped'));
+    return Promise.all([steps.run('declined', () => assert.fail()), other]).finally(() => thrown());
+  }, 'shipped'],
   sameMessage: [(task) => fallback(task, ({ message }) => new Error(message)), 'invoice'],
   completed: [(task) => task.transaction((db) => task.complete(db, 7)).then(() => globalThis), 7],
   nested: [(task) => task.transaction(() => task.steps.sleep('nap', 1)), 'FAILED'],

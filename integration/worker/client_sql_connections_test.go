@@ -26,7 +26,7 @@ func TestD20_SQLClientLimitsItsConnections(t *testing.T) {
 
 	tx, err := pool.Begin(t.Context())
 	NoError(t, err)
-	defer tx.Rollback(context.Background()) //nolint:errcheck // it has been committed unless the test fails
+	defer tx.Rollback(context.Background())
 	held := pgqueue.Request{TaskName: "send", ActiveKey: "held"}
 	holder, err := client.EnqueueTx(t.Context(), tx, held)
 	NoError(t, err)

@@ -129,7 +129,7 @@ func (m *Memory) SaveTx(ctx context.Context, name string, db *sql.DB, f func(gen
 	switch {
 	case db != nil:
 		nothing := func(gen.DB) error { return nil }
-		err = conn.LendSQL(ctx, db, "select", run, nothing) //sql:connection
+		err = conn.LendSQL(ctx, db, "select", run, nothing)
 		if conn.NeedsFirstQuery(err) {
 			err = conn.LendSQL(ctx, db, "", run, nothing)
 		}

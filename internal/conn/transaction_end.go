@@ -27,7 +27,7 @@ const (
 	// HoldQuery makes every commit fail until ReleaseQuery has run, because a commit runs the query of each held cursor that is still open.
 	HoldQuery = "declare pgqueue_open cursor with hold for select pg_catalog.current_setting('" + mustNotEnd + "')" //sql:connection
 	// ReleaseQuery fails in any other transaction than the one that has run HoldQuery.
-	ReleaseQuery = "close pgqueue_open" //sql:connection
+	ReleaseQuery = "close pgqueue_open"
 
 	codeActiveTransaction = "25001"
 	codeNoCursor          = "34000"

@@ -51,12 +51,18 @@ export function asValue(name, value, convert) {
 }
 
 /**
+ * PostgreSQL text cannot hold NUL, nor its JSON a lone surrogate.
+ * @param {unknown} text
+ */
+export const storable = (text, limit = 65536) => String(text).slice(0, limit).replaceAll('\0', '\\0').toWellFormed();
+
+/**
  * Converts what a function returns without meaning to: the Response of () => fetch(url), and the errors of Promise.allSettled.
  * @param {any} value
  */
 function incidental(value) {
   if (Object(value)[Symbol.toStringTag] === 'Response') return null;
-  return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
+  return value instanceof Error ? { ...value, name: value.name, message: storable(value.message) } : value;
 }
 
 /** Encodes the result of a handler or step. @param {unknown} result */

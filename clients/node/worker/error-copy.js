@@ -1,6 +1,6 @@
 // Turns a step's error into JSON, and back into an error that a handler can test in the same way.
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { asJson } from './arguments.js';
+import { asJson, storable } from './arguments.js';
 import { parseJson } from './json.js';
 
 /** @import { ErrorClasses } from './error-classes.js' */
@@ -9,12 +9,6 @@ const MAX_MESSAGE = 2000;
 const MAX_FIELDS = 4000; // characters of JSON, for the properties of one error
 const MAX_CAUSES = 4;
 const MAX_CHAIN = 10000; // a getter can make a chain endless
-
-/**
- * PostgreSQL text cannot hold NUL, nor its JSON a lone surrogate.
- * @param {unknown} text
- */
-export const storable = (text, limit = 65536) => String(text).slice(0, limit).replaceAll('\0', '\\0').toWellFormed();
 
 /** @param {any} thrown @returns {string} */
 export const messageOf = (thrown) => (typeof thrown?.message === 'string' ? thrown.message : inspect(thrown));

@@ -19,6 +19,13 @@ function onUnhandledRejection(reason) {
   void Promise.reject(reason);
 }
 
+/** Keeps an error from ending the process if nothing catches it. @param {Error} error */
+export function markLate(error) {
+  lateErrors.add(error);
+  process.off('unhandledRejection', onUnhandledRejection).on('unhandledRejection', onUnhandledRejection);
+  return error;
+}
+
 /** An error event without a listener would end the process. @param {unknown} submittable */
 export function ignoreErrorEvents(submittable) {
   if (submittable instanceof EventEmitter) submittable.on('error', () => {});
@@ -36,8 +43,7 @@ export function rejectLateCall(args, report) {
  * @param {any[]} args @param {Error} error
  */
 export function rejectCall(args, error) {
-  lateErrors.add(error);
-  process.off('unhandledRejection', onUnhandledRejection).on('unhandledRejection', onUnhandledRejection);
+  markLate(error);
   const [query] = args;
   const callback = [...args, query?.callback].find((arg) => typeof arg === 'function');
   if (typeof query?.submit === 'function') {

@@ -9,6 +9,7 @@ import { ErrorClasses } from './error-classes.js';
 import { causes, dump, load } from './error-copy.js';
 import { Discard, InvalidArgumentError, isBadValue, isTransient, SignalTimeout, Snooze, sqlstate, Suspended } from './errors.js';
 import { parseJson } from './json.js';
+import { markLate } from './late-call.js';
 import { unstorable } from './outcomes.js';
 import { asItem } from './producer.js';
 import { Turns } from './turns.js';
@@ -68,7 +69,7 @@ export class Steps {
   /** @type {Ending} */
   #halted;
   #refusals = 0;
-  #thrown = false; // by the handler, whose other branches may still be running
+  #reacted = false; // the handler has thrown its own error after a step's, and its other branches may still be running
   #abandon = () => {};
   /** @type {Promise<void>} resolves if the handler will never return */
   abandoned = new Promise((resolve) => { this.#abandon = resolve; });
@@ -341,8 +342,8 @@ export class Steps {
 
   /** @template T @param {() => Promise<T>} operation @returns {Promise<T>} */
   #track(operation) {
-    // After the handler has thrown, a new step would store the errors that it has reacted to. A running step may still finish.
-    if (this.#halted || this.#suspension || (this.#thrown && !this.#enclosing().length)) return handled(this.#refuse());
+    // A new step would store the errors that the handler has reacted to. A running step may still finish.
+    if (this.#halted || this.#suspension || (this.#reacted && !this.#enclosing().length)) return handled(this.#refuse());
     const promise = operation().finally(() => this.#running.delete(promise));
     this.#running.add(promise);
     return handled(promise);
@@ -379,7 +380,7 @@ export class Steps {
     }
     await setImmediate(); // such a loop must not block heartbeats
     this.checkHalted();
-    throw this.#suspension ?? new Error('the handler has ended');
+    throw this.#suspension ?? markLate(new Error('the handler has ended'));
   }
 
   /**
@@ -389,9 +390,10 @@ export class Steps {
   async finish(ending) {
     if (!this.#used.size) return this.#halted ?? ending;
     // An error that follows a suspension is a reaction to it, unless it comes from a step.
-    const reaction = Boolean(this.#suspension) && !this.#failures.some((f) => causes(ending?.error).has(f.error));
+    const fromStep = this.#failures.some((f) => causes(ending?.error).has(f.error));
+    const reaction = Boolean(this.#suspension) && !fromStep;
     const seen = this.#failures.length;
-    this.#thrown = Boolean(ending);
+    this.#reacted = Boolean(ending) && !fromStep && this.#failures.some((f) => !f.saved);
     await this.idle();
     if (this.#halted) return this.#halted;
     if (!ending && this.#failures.length > seen) ending = { error: this.#failures[seen].error }; // the handler did not await that step

@@ -123,6 +123,40 @@ class Workflows:
         task = self.task(handler)
         self.assertEqual([task.run().status, task.run().status, len(calls)], ["READY", "SUCCESSFUL", 2])
 
+    def test_other_branches_continue_after_a_step_has_failed(self):
+        shipped = []
+
+        async def handler(task):
+            started, packing, ended, tried = (asyncio.Event() for _ in range(4))
+
+            async def decline(_):
+                await started.wait()
+                await packing.wait()
+                raise OSError("declined")
+
+            async def charge(_):
+                started.set()
+                await ended.wait()
+
+            async def order():
+                await task.steps.run("charge", charge)
+                try:
+                    await task.steps.run("ship", shipped.append)
+                finally:
+                    tried.set()
+
+            async def pack(_):
+                packing.set()
+                await tried.wait()
+
+            try:
+                await asyncio.gather(task.steps.run("decline", decline), order(), task.steps.run("pack", pack))
+            finally:
+                ended.set()
+
+        self.assertIsInstance(self.task(handler).run().error, OSError)
+        self.assertEqual(len(shipped), 1)
+
     def test_a_snooze_repeats_its_cause_and_logs_other_failed_steps(self):
         calls = []
 

@@ -363,6 +363,11 @@ class Steps:
         if self._delays:
             raise Suspended("the task is suspended")
 
+    def _is_reaction(self, error: BaseException) -> bool:
+        """Whether error is the handler's own, and follows a step's error that is not stored yet."""
+        failures, raised = list(self._failures), causes(error)
+        return any(f.unsaved for f in failures) and not any(f.error is e for f in failures for e in raised)
+
     def _finish(self, error: BaseException | None) -> BaseException | None:
         """Returns the outcome of a handler that has ended with error, and decides which failed steps run again."""
         with self._lock:
