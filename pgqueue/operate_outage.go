@@ -82,6 +82,8 @@ type Cause struct {
 	FirstAt, LastAt   time.Time
 	TaskNames, Queues []string
 	LastTaskID        TaskID
+	// Discarded counts those of the Failed tasks that expired or were replaced.
+	Discarded int64
 }
 
 // CausePage is a page of causes, most frequent first. If [CausesOptions.Offset] is past the last cause, all fields are zero.
@@ -103,7 +105,9 @@ func (c *Client) Causes(ctx context.Context, options CausesOptions) (page CauseP
 	})
 	for _, r := range rows {
 		page.Total, page.Truncated = int(r.Causes), r.Truncated
-		page.Causes = append(page.Causes, Cause{r.Cause, r.Pattern, r.Example, r.Retrying, r.Failed, r.FirstAt, r.LastAt, r.TaskNames, r.Queues, r.LastTaskID})
+		page.Causes = append(page.Causes, Cause{
+			r.Cause, r.Pattern, r.Example, r.Retrying, r.Failed, r.FirstAt, r.LastAt, r.TaskNames, r.Queues, r.LastTaskID, r.Discarded,
+		})
 	}
 	return page, err
 }

@@ -83,7 +83,7 @@ func (s testDB) fill(t testing.TB) {
 		insert into pgqueue.group_check (namespace, task_id, id, as_member) select namespace, id, id, false from pgqueue.task where name = 'second';
 		insert into pgqueue.resource_stall (namespace, key, id, lines, created_at) values ('default', 'k', gen_random_uuid(), '{}', now());
 		insert into pgqueue.deferred_notification (namespace, transaction_id, channel) values ('default', 1, 'unheard');
-		select pgqueue.discard((pgqueue.enqueue('archived')).task_id), pgqueue._archive_step('default', 'infinity', 100);
+		select pgqueue.discard((pgqueue.enqueue('archived', active_key => 'k')).task_id), pgqueue._archive_step('default', 'infinity', 100);
 		select pgqueue.discard(r.task_id), pgqueue.retry(r.task_id) from pgqueue.enqueue('retried', queue => 'retried') r;
 		select pgqueue.save_step(id, lease_number, 'a'), pgqueue.send_signal('b', task_id => id) from pgqueue.task where name = 'call';
 		do $$

@@ -51,10 +51,10 @@ func TestUpgradeKeepsUsesOfPublicTypes(t *testing.T) {
 					when 'c' then format('create table saved.of_%s of pgqueue.%1$s;', t.typname) else '' end, '')
 			from pg_type t left join pg_class c on c.oid = t.typrelid
 			where t.typnamespace = 'pgqueue'::regnamespace and t.typname !~ '^_' and (coalesce(c.relkind, 'c') in ('c', 'v') or t.typname = 'attempt')`))
-		const columns = "select count(*)::text from information_schema.columns where table_schema = 'saved'"
-		before := value[string](t, conn, columns)
+		const columns = "select table_name, column_name from information_schema.columns where table_schema = 'saved'"
+		execute(t, conn, "create temp table before as "+columns)
 		mustMigrate(t, conn, mustLoad(t))
-		wantResult(t, conn, columns, before)
+		wantResult(t, conn, "select count(*) from (table before except "+columns+") lost", "0") // a typed table gains its type's new columns
 		wantResult(t, conn, "select has_type_privilege('pg_monitor', 'pgqueue.task_status', 'usage')", "true")
 	}
 }

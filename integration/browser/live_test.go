@@ -126,9 +126,10 @@ func TestBrowser_EnterAndReload(t *testing.T) {
 	s.do("reload", chromedp.Reload())
 
 	ids := s.enqueue("send", 2)
-	s.open(fmt.Sprintf("/operate?do=discard&id=%s&id=%s", ids[0], ids[1]))
+	s.open(fmt.Sprintf("/operate?do=discard&id=%s&id=%s&search=name%%3Dsend", ids[0], ids[1]))
 	s.clickThrough(".sure")
 	s.do("reload", chromedp.Reload())
+	s.expect("the reload keeps the search", "location.search === '?name=send'")
 	if n := posts.Load(); n != 2 {
 		t.Errorf("two forms were sent %d times", n)
 	}

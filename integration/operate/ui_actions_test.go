@@ -123,6 +123,17 @@ func TestUI_ActionTakesWhatThePageShows(t *testing.T) {
 			form.submit().shows("0 done, 1 skipped", "is DISCARDED now")
 			q.wantFound(t, withStatus(pgqueue.Discarded), id)
 		},
+		"ticked, and still waiting to start": func(t *testing.T, q repairEnv) {
+			for range 2 {
+				Value[string](t, q.Pool, "select task_id::text from pgqueue.enqueue('limited', resource_keys => '{api}', namespace => $1::text)", q.NS)
+			}
+			later := Value[string](t, q.Pool, "select task_id::text from pgqueue.enqueue('later', delay => '1 hour', namespace => $1::text)", q.NS)
+			form := q.tab(t, "/tasks").tickAll("discard")
+			Value[int](t, q.Pool, `select count(*) from pgqueue.claim(pgqueue.open_lease('w', namespace => $1::text), max_tasks => 10,
+				namespace => $1::text)`, q.NS)
+			q.tab(t, "/operate?do=run&id="+later).submit()
+			form.submit().shows("2 done, 1 skipped", "is RUNNING now")
+		},
 		"two operators confirm at once": func(t *testing.T, q repairEnv) {
 			for range 10 {
 				q.failedWith(t, oneAttempt)
@@ -142,6 +153,16 @@ func TestUI_ActionTakesWhatThePageShows(t *testing.T) {
 			q.wantFound(t, withStatus(pgqueue.Ready), failed)
 			form.click("are DISCARDED").click("Retry…").submit().shows("Done: 1 changed")
 			q.wantFound(t, withStatus(pgqueue.Ready), failed, discarded)
+		},
+		"expired after a failure": func(t *testing.T, q repairEnv) {
+			id := q.One(t, `"max_attempts": 2, "backoff": "2 hours", "expires_after": "1 minute"`)
+			q.Fail(t, q.Pool, q.WantDue(t, id)[0], gen.TaskStatusDiscarded)
+			q.tab(t, "/errors").shows("1 expired or superseded").click("all discarded").shows("Found 1 task.")
+		},
+		"only duplicates": func(t *testing.T, q repairEnv) {
+			failKeys(t, q.Env, 1)
+			enqueueKeys(t, q.Env, 1)
+			q.tab(t, "/tasks?status=FAILED").click("Retry…").shows("Every task is skipped as a duplicate")
 		},
 		"an edit without a state": func(t *testing.T, q repairEnv) {
 			q.One(t, `"payload": {}`)

@@ -180,7 +180,7 @@ func (s *Handler) showBulk(r *http.Request) (view, error) {
 	if state.Counted && state.Count == 0 {
 		title = state.Label + " would have no effect"
 	} else if !state.Started {
-		title = state.question()
+		title = state.Question()
 	} else if state.Skipping != nil {
 		title = state.For(state.Skipping.Count)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/pgqueue/pgqueue/internal/ops/states"
+	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -60,12 +61,25 @@ type ineligible struct {
 // dropMoved removes those of the tasks from c.ids that are in another state than was shown, and returns them.
 func (c *chosen) dropMoved(tasks []pgqueue.TaskSummary) (moved []ineligible) {
 	for _, t := range tasks {
-		if shown, found := c.shown[t.ID]; found && shown != stateOf(t) {
+		if shown, found := c.shown[t.ID]; found && hasMoved(t, shown) {
 			moved = append(moved, ineligible{t, fmt.Sprintf("it was %s when you selected it, and is %s now", shown, stateOf(t))})
 			c.ids = slices.DeleteFunc(c.ids, func(id pgqueue.TaskID) bool { return id == t.ID })
 		}
 	}
 	return moved
+}
+
+// hasMoved reports whether a task has left the state that was shown. It has not if it is merely still waiting to start: its start time has
+// come, or a resource key or a pause holds it back.
+func hasMoved(t pgqueue.TaskSummary, shown pgqueue.TaskStatus) bool {
+	switch now := stateOf(t); {
+	case now == shown, now == states.Due && shown == states.Scheduled:
+		return false
+	case now == states.Blocked && states.Within(shown, pgqueue.Ready):
+		kind := waits.Parse(t.WaitsFor).Kind
+		return kind != waits.Key && kind != waits.Pause
+	}
+	return true
 }
 
 // recheck reads the tasks and calls dropMoved. With the filter, the transaction that acts checks the statuses of the others again. The

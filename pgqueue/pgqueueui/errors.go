@@ -31,6 +31,9 @@ type errorsData struct {
 func (d errorsData) Previous() int { return d.Page - 1 }
 func (d errorsData) Next() int     { return (d.Page + 1) % (d.Pages + 1) }
 
+// StillFailed returns the number of a cause's tasks that are FAILED or LOST.
+func (errorsData) StillFailed(c pgqueue.Cause) int64 { return c.Failed - c.Discarded }
+
 func (s *Handler) errors(r *http.Request) (view, error) {
 	page, err := parse.Int(cmp.Or(r.URL.Query().Get("page"), "1"))
 	if err != nil || page < 1 {

@@ -36,9 +36,10 @@ begin
 	from pgqueue._retrying_tasks(v_namespace, list_causes.since, list_causes.task_name, list_causes.queue, v_max_tasks) r;
 	return query
 	select pgqueue._cause_id(g.pattern), g.pattern, coalesce(nullif(btrim(left(pgqueue._error_line(g.example), 300)), ''), g.pattern),
-		g.retrying, g.tasks - g.retrying, g.first_at, g.last_at, g.names, g.queues, g.last_id, g.causes, v_truncated
+		g.retrying, g.tasks - g.retrying, g.first_at, g.last_at, g.names, g.queues, g.last_id, g.causes, v_truncated, g.discarded
 	from (
 		select pgqueue._error_pattern(a.error) as pattern, count(*) as tasks, count(*) filter (where t.status = 'READY') as retrying,
+			count(*) filter (where t.status = 'DISCARDED') as discarded,
 			min(t.finished_at) as first_at, max(t.finished_at) as last_at, array_agg(distinct t.name) as names,
 			array_agg(distinct t.queue) as queues, (array_agg(t.id order by t.finished_at desc, t.id desc))[1] as last_id,
 			(array_agg(left(a.error, 400) order by t.finished_at desc, t.id desc))[1] as example, count(*) over () as causes

@@ -124,4 +124,4 @@ window.addEventListener("pageshow", () => {
 });
 
 // The result of an action on several tasks is the answer to its form. Without another address, a reload would send that form again.
-if (document.body.dataset.page === "operated") history.replaceState(null, "", "tasks");
+if (document.body.dataset.page === "operated") history.replaceState(null, "", document.getElementById("back").href);
