@@ -198,7 +198,7 @@ func (c *conformanceEnv) carelessHandlers(t *testing.T) {
 		c.skipWait(t, "unlisted", "nap")
 		c.reaches(t, "unlisted", "SUCCESSFUL 1 false Declined 51, false Declined 51")
 	} else {
-		for payload, want := range map[string]string{"commit": "must leave open", "async step": "not supported"} {
+		for payload, want := range map[string]string{"commit": "use a savepoint instead", "async step": "not supported"} {
 			c.add(t, "careless", payload, "max_attempts => 1")
 			c.reaches(t, payload, "FAILED 1 %"+want)
 		}

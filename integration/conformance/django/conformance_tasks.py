@@ -1,5 +1,6 @@
 """The tasks of the conformance test, specified in integration/conformance."""
 
+import asyncio
 import os
 import time
 from contextlib import ExitStack, suppress
@@ -203,7 +204,8 @@ def parent(payload: str) -> str:
 def hog(payload: str) -> None:
     with ExitStack() as stack:
         for _ in range(int(os.environ.get("POOL_SIZE", 0))):
-            stack.callback(connection.pool.putconn, connection.pool.getconn())
+            pool = asyncio.run(asyncio.to_thread(lambda: connection.pool))  # the task's own connection has none
+            stack.callback(pool.putconn, pool.getconn())
         wait.call(payload)
 
 
