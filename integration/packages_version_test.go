@@ -23,9 +23,10 @@ func checkVersionRules(t *testing.T) {
 			echo "  \"version\": \"$1\"," >package.json
 			echo "export const version = '$1';" >clients/node/worker/index.js
 			echo "__version__ = \"$1\"" >clients/python/worker/__init__.py
+			echo "const ownSchema = $(ls sql | wc -l | xargs)" >pgqueue/client.go
 		}
 		`
-	s.want(t, functions+`git init -q; mkdir -p sql tools/compat clients/node/worker clients/python/worker
+	s.want(t, functions+`git init -q; mkdir -p pgqueue sql tools/compat clients/node/worker clients/python/worker
 		touch sql/001.sql code; version 0.0.0; heading Unreleased; record`, "")
 	for _, step := range []struct{ change, rejection string }{
 		{"echo 1 >code", "put 0.1.0 in"},

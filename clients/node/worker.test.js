@@ -178,6 +178,7 @@ for (const cause of ['cancellation', 'timeout']) {
     await until("count(*) = 2 from pgqueue.task where status = 'RUNNING'");
     if (cause === 'cancellation') await rows('select pgqueue.cancel($1)', deaf.taskId);
     await eventually(() => worker.health().stuck_handlers === 1);
+    await until('renewed_at > $1 from pgqueue.lease', (await rows('select now()'))[0][0]); // a poll may have been on its way
     const next = await enqueue(pool, 'next');
     await until('renewed_at > $1 from pgqueue.lease', next.createdAt);
     assert.equal(worker.health().draining, cause === 'timeout');

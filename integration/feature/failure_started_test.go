@@ -61,7 +61,10 @@ func failureTaskOnlyIfStarted(t *testing.T, e *Env) {
 						e.ArchiveAll(t)
 						continue
 					}
-					Exec(t, e.Pool, "with o as (select * from pgqueue.task where namespace = $1 and id = $2) "+orderEvents[event], e.NS, id.String())
+					// Citus cannot call these functions in a query that reads a shard.
+					order := e.Task(t, id)
+					Exec(t, e.Pool, "with o (id, lease_id, lease_number) as (select $2::uuid, $3::uuid, $4::integer) "+orderEvents[event],
+						e.NS, id.String(), order.LeaseID, order.LeaseNumber)
 				}
 				e.WantStatus(t, id, gen.TaskStatusReady)
 				preview := "select on_discard is not null from pgqueue.list_wait_states(array[$2::uuid], $1)"

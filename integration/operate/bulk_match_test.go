@@ -150,6 +150,7 @@ func TestQ38_SearchedStates(t *testing.T) {
 
 // Q38: the command's search misses a colleague's retry, which commits while the discard waits for the task's lock.
 func TestQ38_CheckFollowsTheLock(t *testing.T) {
+	NotOnCitus(t, "the command waits on another node, which pg_blocking_pids does not show")
 	slow.Test(t)
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))

@@ -124,14 +124,16 @@ func TestQ56_DeletedSuccessor(t *testing.T) {
 			e := NewEnv(t, RealClock)
 			failed := failKeys(t, e, 1)[0]
 			c.then(t, e, &failed)
-			const state = `select format('%s, %s task, %s row',
-				(select verdict from pgqueue.explain_duplicates(array[$2::uuid], $1::text)),
-				(select count(*) from pgqueue.task where namespace = $1), (select count(*) from pgqueue.failed_key where namespace = $1))`
-			if got, want := Value[string](t, e.Pool, state, e.NS, failed), c.verdict+", 1 task, 1 row"; got != want {
+			state := func() string {
+				return Value[string](t, e.Pool, "select concat((select verdict from pgqueue.explain_duplicates(array[$2::uuid], $1::text)))", e.NS, failed) +
+					Value[string](t, e.Pool, `select format(', %s task, %s row', (select count(*) from pgqueue.task where namespace = $1::text),
+						(select count(*) from pgqueue.failed_key where namespace = $1::text))`, e.NS)
+			}
+			if got, want := state(), c.verdict+", 1 task, 1 row"; got != want {
 				t.Errorf("the state is %q, want %q", got, want)
 			}
 			pruneOne(t, e, failed)
-			if got := Value[string](t, e.Pool, state, e.NS, failed); got != ", 0 task, 0 row" {
+			if got := state(); got != ", 0 task, 0 row" {
 				t.Errorf("after pruning, the state is %q", got)
 			}
 		})
@@ -200,8 +202,8 @@ func TestQ56_CopyOfCatchUpRun(t *testing.T) {
 		catch_up => '1 day', namespace => $1)`, e.NS)
 	run := func(hoursAgo int) gen.ClaimedTask {
 		id := e.Add(t, gen.EnqueueParams{TaskName: "send", ActiveKey: new("k"), MaxAttempts: new(1)})
-		Exec(t, e.Pool, `update pgqueue.task_live set scheduled_at = created_at - $2 * interval '1 hour'
-			where namespace = $1 and status = 'READY'`, e.NS, hoursAgo)
+		Exec(t, e.Pool, `update pgqueue.task_live set scheduled_at = $2
+			where namespace = $1 and status = 'READY'`, e.NS, time.Now().Add(-time.Duration(hoursAgo)*time.Hour))
 		return e.ClaimAllDue(t)[id]
 	}
 	e.Fail(t, e.Pool, run(2), gen.TaskStatusFailed)

@@ -88,7 +88,8 @@ func TestQ39_OutageHasATotalAndOneRemedy(t *testing.T) {
 	t.Parallel()
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	Exec(t, e.Pool, outageOfThreeTypes)
-	Exec(t, e.Pool, "update pgqueue.task set started_at = started_at - interval '2 hours', finished_at = finished_at - interval '2 hours' where true")
+	Exec(t, e.Pool, "update pgqueue.task set started_at = now() - interval '2 hours', finished_at = now() - interval '2 hours' "+
+		"where finished_at is not null")
 	e.ArchiveAll(t)
 	Exec(t, e.Pool, outageOfThreeTypes)
 	out := visibleText(cli.Fails(t, 1, "", "", "doctor"))
