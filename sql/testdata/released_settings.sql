@@ -24,4 +24,6 @@ select pgqueue.enqueue('secret', queue => 'codec', payload => jsonb_build_object
 	'$pgqueue', 'v1:' || left(encode(sha256('k1:ab'), 'hex'), 16), 'key', 'k1', 'digest', 'ab', 'data', 'AA=='));
 select pgqueue.open_lease('with key', '1 hour', codec_keys => '{k1}');
 
+set client_min_messages = error; -- 0.46 warns of this declaration
 select pgqueue.declare_task('hourly', queue => 'hourly', backoff => '1 day', max_backoff => '1 hour');
+reset client_min_messages;
