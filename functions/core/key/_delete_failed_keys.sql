@@ -1,5 +1,5 @@
 -- Deletes the rows of deleted tasks from failed_key. It skips a row that _record_successors has locked, because waiting could deadlock.
--- Such a row stays for good, but affects no other task.
+-- Such a row stays permanently, but affects no other task.
 create or replace function pgqueue._delete_failed_keys(p_namespace text, p_task_ids uuid[])
 returns void
 language plpgsql

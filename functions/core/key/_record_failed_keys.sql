@@ -4,7 +4,7 @@ row({{ . }}.id, {{ . }}.lock_key, {{ template "payload time" . }})::pgqueue._key
 {{- end -}}
 
 -- Gives tasks that have ended without success their rows in failed_key. A task that was retried has one already. If it has
--- another key or payload by now, the row starts anew. Otherwise its work no longer counts as done, because it may have taken a request
+-- another key or payload by now, the row is reset. Otherwise its work no longer counts as done, because it may have taken a request
 -- while it was pending. A row that needs no change is left out of the insert, which would wait for _record_successors.
 create or replace function pgqueue._record_failed_keys(p_namespace text, p_tasks pgqueue._keyed_task[])
 returns void
