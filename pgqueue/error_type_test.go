@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"testing"
+
+	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
 // L4: a failed attempt stores the type of the underlying error, however it was wrapped.
@@ -26,8 +28,8 @@ func TestErrorType(t *testing.T) {
 		{&Error{Code: codeRace, err: ErrRace}, "*pgqueue.Error"},
 		{Discard(nil), ""},
 	} {
-		if got := errorType(test.err); got != test.want {
-			t.Errorf("errorType(%#v) = %q, want %q", test.err, got, test.want)
+		if got := errcopy.TypeName(test.err); got != test.want {
+			t.Errorf("errcopy.TypeName(%#v) = %q, want %q", test.err, got, test.want)
 		}
 	}
 }

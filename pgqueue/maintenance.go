@@ -76,6 +76,9 @@ func (m *maintenance) sharedJob(name string, interval time.Duration) maintenance
 		purpose = conn.Worker // it is too quick to need a connection of its own
 	}
 	return maintenanceJob{name: name, interval: interval, standBy: standBy, do: func(ctx context.Context) (*time.Duration, error) {
+		if name == "reap" && m.postponesReaping() {
+			return new(jitter(min(interval, time.Second))), nil
+		}
 		result, err := callFor(ctx, m.db, purpose, func(db gen.DB) (gen.JobRun, error) { return gen.RunJob(ctx, db, p) })
 		if err != nil {
 			return nil, err
@@ -159,8 +162,15 @@ func (m *maintenance) runPeriodically(ctx context.Context, c maintenanceJob) {
 	}
 }
 
-// reap reclaims one batch of tasks from expired leases, whichever worker runs that job, and reports whether there were any.
+// postponesReaping reports whether it is too soon after an outage to reclaim tasks. The outage may have let the leases of live workers
+// expire, including this one's. They first get the time for a heartbeat, which saves their lease and so the outcomes that they still hold.
+func (m *maintenance) postponesReaping() bool { return m.outages.disruptedWithin(m.roundTimeout) }
+
+// reap reclaims one batch of tasks from expired leases, whichever worker runs that job, and reports whether there may be more.
 func (m *maintenance) reap(ctx context.Context) (more bool, err error) {
+	if m.postponesReaping() {
+		return true, nil
+	}
 	reaped, err := callFor(ctx, m.db, conn.Maintenance, func(db gen.DB) (Reaped, error) {
 		return gen.ReapLost(ctx, db, gen.ReapLostParams{Namespace: &m.namespace, TimeLimit: new(time.Second)})
 	})

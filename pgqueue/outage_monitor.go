@@ -21,6 +21,8 @@ type outageMonitor struct {
 	log    *slog.Logger
 	failed chan failedCall
 	outage atomic.Bool
+
+	disruptedAt atomic.Pointer[time.Time] // when an outage last ended, or made a heartbeat fail
 }
 
 func newOutageMonitor(log *slog.Logger) *outageMonitor {
@@ -39,6 +41,13 @@ func (m *outageMonitor) warn(what string, err error) {
 	case m.failed <- failedCall{what, err}:
 	default: // the channel is full, so the monitor is already checking the server; drop this failure
 	}
+}
+
+func (m *outageMonitor) noteDisruption() { m.disruptedAt.Store(new(time.Now())) }
+
+// disruptedWithin reports whether there is an outage, or was one less than d ago.
+func (m *outageMonitor) disruptedWithin(d time.Duration) bool {
+	return m.outage.Load() || time.Since(value(m.disruptedAt.Load())) < d
 }
 
 // While the server is available, a failed call is logged as a warning only if the same call also failed within the last repeatWindow, and
@@ -87,6 +96,9 @@ func (m *outageMonitor) awaitServer(ctx context.Context, db *conn.DB, outage *co
 			return true
 		case err == nil:
 			outage.Succeed(start)
+			if failures > 1 {
+				m.noteDisruption()
+			}
 			return failures > 1
 		}
 		m.outage.Store(true)

@@ -87,9 +87,9 @@ func stepInTx[R any](ctx context.Context, steps *runSteps, name string, db *sql.
 			return nil, nil, err
 		}
 		// Return err as the step's own failure if f failed, or if the transaction failed for a reason that f's writes may have caused, such
-		// as a deferred constraint. Three errors are not blamed on f's writes, and are returned as errors in storing the result instead: an
-		// unavailable database, a result that cannot be stored, and a lost lease.
-		if failure != nil || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
+		// as a deferred constraint or a timeout of the transaction. Three errors are not blamed on f's writes, and are returned as errors in
+		// storing the result instead: any other outage, a result that cannot be stored, and a lost lease.
+		if failure != nil || isTransactionTimeout(err) || !conn.Unavailable(err) && !unstorable(err) && !errors.Is(err, ErrLeaseLost) {
 			return text, err, nil
 		}
 		return nil, nil, err
@@ -135,6 +135,12 @@ func step[R any](
 			"step %q ran, but its result cannot be read back; return a concrete type that encoding/json can decode: %w", name, err)))
 	}
 	return result, nil
+}
+
+// isTransactionTimeout reports whether the server has ended a session because its transaction was open or idle for too long.
+func isTransactionTimeout(err error) bool {
+	server := serverError(err)
+	return server != nil && (server.Code == "25P03" || server.Code == "25P04")
 }
 
 // unstorable reports whether err means that a value cannot be stored: the client rejected it, or the server did, as bad data (SQLSTATE

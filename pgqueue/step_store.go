@@ -42,22 +42,26 @@ func (s stepStore) Load(ctx context.Context) (checkpoint.State, error) {
 	return state, err
 }
 
-func (s stepStore) save(ctx context.Context, db gen.DB, name string, result json.RawMessage) (gen.SavedStep, error) {
+// save encodes a step's result, has send store it, and decodes the result that is stored.
+func (s stepStore) save(name string, result json.RawMessage, send func(gen.SaveStepParams) (gen.SavedStep, error)) (gen.SavedStep, error) {
 	stored, err := s.client.codec.encode("result", result)
 	if err != nil {
 		return gen.SavedStep{}, err
 	}
-	saved, err := gen.SaveStep(ctx, db, gen.SaveStepParams{
-		TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Result: stored, Namespace: &s.client.namespace,
-	})
+	saved, err := send(gen.SaveStepParams{TaskID: s.run.ID, LeaseNumber: s.run.LeaseNumber, Name: name, Result: stored, Namespace: &s.client.namespace})
 	if err == nil {
 		err = s.client.codec.decode(&saved.Result)
 	}
 	return saved, err
 }
 
+// Save goes on after ctx has ended, because the step has run, and would otherwise run again.
 func (s stepStore) Save(ctx context.Context, name string, result json.RawMessage) (json.RawMessage, error) {
-	saved, err := retryWhileUnavailable(ctx, s, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) { return s.save(ctx, db, name, result) })
+	saved, err := s.save(name, result, func(p gen.SaveStepParams) (gen.SavedStep, error) {
+		return retryWhileUnavailable(context.WithoutCancel(ctx), s, func(ctx context.Context, db gen.DB) (gen.SavedStep, error) {
+			return gen.SaveStep(ctx, db, p)
+		})
+	})
 	return saved.Result, err
 }
 
@@ -70,7 +74,10 @@ func (s stepStore) SaveTx(ctx context.Context, name string, db *sql.DB, f func(g
 			result, err = f(tx)
 			return err
 		}, func(tx gen.DB) (err error) {
-			if saved, err = s.save(ctx, s.run.worker.beforeCommit(s.run.lease.bind(tx)), name, result); err == nil && !saved.Created {
+			saved, err = s.save(name, result, func(p gen.SaveStepParams) (gen.SavedStep, error) {
+				return gen.SaveStep(ctx, s.run.worker.beforeCommit(s.run.lease.bind(tx)), p)
+			})
+			if err == nil && !saved.Created {
 				return errAlreadySaved
 			}
 			return wrap(err)
@@ -173,17 +180,25 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 	return children, err
 }
 
-// retryWhileUnavailable calls f, which must be idempotent, and retries while the database is unreachable, during a retryPeriod. The
-// end of ctx stops the retries, but does not cancel f. This allows the result of a step that has already run to be saved even after a
-// timeout or during shutdown.
+// retryWhileUnavailable calls f, which must be idempotent, and retries it during an outage, until the run's lease is lost or ctx ends.
+// Neither of those cancels a call of f. A call that has timed out gets more time at the next try, so that a slow one ends eventually.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w := s.run.worker
-	period := w.beginRetries()
-	for failures := 1; ; failures++ {
-		limited, cancel := w.db.WithTimeout(context.WithoutCancel(ctx), w.callTimeout())
+	for failures, limit := 1, w.callTimeout(); ; failures++ {
+		limited, cancel := w.db.WithTimeout(context.WithoutCancel(ctx), limit)
 		result, err := taskCall(limited, w, func(db gen.DB) (T, error) { return f(limited, db) })
+		if limited.Err() != nil {
+			limit += w.callTimeout()
+		}
 		cancel()
-		if !conn.Unavailable(err) || period.over() || !w.db.Backoff(ctx, failures) {
+		if !conn.Unavailable(err) {
+			return result, err
+		}
+		w.warn("store or load steps", err)
+		pausing, cancel := endsAfter(ctx, s.run.lease.valid, 0)
+		again := w.db.Backoff(pausing, failures)
+		cancel()
+		if !again {
 			return result, err
 		}
 	}

@@ -61,7 +61,7 @@ func (m *maintenance) endAbandoned(ctx context.Context) (ended bool) {
 		case len(pids) > 0:
 			m.log.Warn("terminated the open transactions of a worker that has lost its lease", "pids", pids)
 			ended = true
-		case err != nil && !conn.Unavailable(err): // the worker's other calls already log an outage
+		case err != nil && !conn.Unreachable(err): // the worker's other calls already log an outage
 			m.outages.warn("terminate the open transactions of a lost worker", err)
 		}
 	}

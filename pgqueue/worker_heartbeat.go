@@ -62,6 +62,9 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return true // the worker is shutting down
 	case err != nil:
+		if conn.Unavailable(err) {
+			l.w.outages.noteDisruption()
+		}
 		if ctx.Err() == nil { // if ctx timed out, renew has already logged a warning
 			l.w.warn("renew lease", err)
 		}
@@ -82,7 +85,7 @@ func (l *leases) heartbeat(ctx context.Context, held *lease) (healthy bool) {
 		l.retire(held)
 	}
 	l.cancelLost(held, renewal)
-	return l.returnOrphans(ctx, renewal)
+	return l.returnOrphans(ctx, held, p.TaskIDs, renewal)
 }
 
 // extend records a successful heartbeat that was sent at sentAt, unless a later one has been recorded.
@@ -132,13 +135,23 @@ func (l *leases) cancelLost(held *lease, result gen.HeartbeatResult) {
 	}
 }
 
-// returnOrphans returns to the queue the tasks that are RUNNING without a handler, and reports whether that succeeded.
-func (l *leases) returnOrphans(ctx context.Context, result gen.HeartbeatResult) (ok bool) {
+// returnOrphans returns to the queue the tasks that are RUNNING without a handler, and reports whether that succeeded. listed holds the
+// tasks that the heartbeat has listed.
+func (l *leases) returnOrphans(ctx context.Context, held *lease, listed []uuid.UUID, result gen.HeartbeatResult) (ok bool) {
 	if result.OrphanIDs == nil {
 		return true
 	}
-	p := gen.HandBackParams{TaskIDs: result.OrphanIDs, LeaseNumbers: result.OrphanNumbers, Wait: new(false), Namespace: &l.w.client.namespace}
-	if _, err := workerCall(ctx, l.w, func(db gen.DB) ([]uuid.UUID, error) { return gen.HandBack(ctx, db, p) }); err != nil {
+	l.mu.Lock()
+	interrupted := held.interrupted
+	l.mu.Unlock()
+	_, err := workerCall(ctx, l.w, func(db gen.DB) (any, error) {
+		namespace := &l.w.client.namespace
+		if interrupted { // hand_back would record that the handlers never started, and a task could then miss its failure task
+			return gen.CloseLease(ctx, db, gen.CloseLeaseParams{LeaseID: held.id, Keep: listed, Namespace: namespace})
+		}
+		return gen.HandBack(ctx, db, gen.HandBackParams{TaskIDs: result.OrphanIDs, LeaseNumbers: result.OrphanNumbers, Wait: new(false), Namespace: namespace})
+	})
+	if err != nil {
 		if ctx.Err() == nil {
 			l.w.warn("return tasks that have no handler", err)
 		}

@@ -41,11 +41,15 @@ type lease struct {
 	// renewed is when the newest successful heartbeat was sent. Replies can arrive out of order, so the extend method uses this time to
 	// ignore replies to older heartbeats.
 	renewed time.Time
-	lost    bool
 	claimed int // number of tasks claimed under this lease
 	// uncertain is set if the database may disagree with the worker about the lease's tasks. It is not set if the lease was retired only
 	// because it reached tasksPerLease.
 	uncertain bool
+	// interrupted is set once a handler under the lease has been stopped and has left no outcome.
+	interrupted bool
+
+	valid      context.Context // cancelled when the lease is lost or closed
+	invalidate context.CancelFunc
 
 	listeners atomic.Int32    // how many connections listen on the lease's channel
 	removed   context.Context // cancelled when the worker forgets the lease
@@ -96,6 +100,7 @@ func (l *leases) open(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held := &lease{id: id, requestedAt: sentAt}
+	held.valid, held.invalidate = context.WithCancel(context.Background())
 	held.removed, held.remove = context.WithCancel(context.Background())
 	l.w.health.heartbeat.Store(&sentAt)
 	held.expiry = time.AfterFunc(l.remaining(sentAt), func() { l.lose(held, errNotRenewed) })
@@ -118,6 +123,7 @@ func (l *leases) remaining(sentAt time.Time) time.Duration {
 func (l *leases) closeAll(ctx context.Context) (handedBack int64, err error) {
 	for _, held := range l.list() {
 		held.expiry.Stop()
+		held.invalidate()
 		n, closeErr := l.close(ctx, held)
 		// After a restart of the server, the first tries may only find that idle connections are dead.
 		for try := 1; try < maxCloseTries && conn.Unavailable(closeErr) && l.w.db.Backoff(ctx, 1); try++ {
@@ -170,7 +176,7 @@ func (l *leases) maintain(ctx context.Context) {
 			return
 		}
 		start := time.Now()
-		// A claim or outcome that the worker gave up on may still be committing, so comparisons repeat after pauses that double.
+		// A claim that the worker gave up on may still be committing, so comparisons repeat after pauses that double.
 		next = start.Add(min(interval, max(retryInterval, start.Sub(value(l.lastRetired.Load())))))
 		if renewed.Store(l.renewAll(ctx)); !renewed.Load() {
 			next = start.Add(retryInterval)
@@ -244,8 +250,8 @@ func (l *leases) retire(held *lease) {
 func (l *leases) lose(held *lease, reason error) {
 	l.retire(held)
 	l.mu.Lock()
-	alreadyLost := held.lost
-	held.lost = true
+	alreadyLost := held.valid.Err() != nil
+	held.invalidate()
 	l.mu.Unlock()
 	if !alreadyLost {
 		l.w.log.Error("lease lost", "lease", held.id, "error", reason)
@@ -259,7 +265,7 @@ func (l *leases) remove(held *lease) {
 	held.remove()
 	l.retire(held)
 	l.mu.Lock()
-	held.lost = true
+	held.invalidate()
 	l.all = slices.DeleteFunc(slices.Clone(l.all), func(other *lease) bool { return other == held })
 	l.mu.Unlock()
 	l.cancel(ErrLeaseLost, func(r *run) bool { return r.lease == held })
@@ -351,7 +357,7 @@ func (l *leases) add(runs ...*run) {
 	for _, r := range runs {
 		l.runs[r] = struct{}{}
 		r.lease.claimed++
-		if r.lease.lost { // the lease was lost while the claim was in flight
+		if r.lease.valid.Err() != nil { // the lease was lost while the claim was in flight
 			r.cancel(ErrLeaseLost)
 		}
 	}
@@ -379,6 +385,14 @@ func (l *leases) forget(runs ...*run) {
 			l.needsAttention.notify() // the run's lease may be ready to close
 		}
 	}
+}
+
+// forgetInterrupted stops tracking a run whose handler was stopped by a shutdown or a lost lease, and so has no outcome.
+func (l *leases) forgetInterrupted(r *run) {
+	l.mu.Lock()
+	r.lease.interrupted = true
+	l.mu.Unlock()
+	l.forget(r)
 }
 
 // busy reports whether any task is running or has an outcome that is not written yet. It also returns true if there is more than one lease,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/pgqueue/pgqueue/gen"
 	"github.com/pgqueue/pgqueue/internal/conn"
+	"github.com/pgqueue/pgqueue/internal/errcopy"
 	"github.com/pgqueue/pgqueue/internal/observe"
 )
 
@@ -75,10 +77,28 @@ func (c *Client) completion(done []*run) gen.CompleteManyParams {
 	return p
 }
 
+// replaceRefused replaces an outcome that the server has refused with err by a failure that has none of the handler's values. A success
+// is discarded, because a retry would repeat its work. replaceRefused returns false if the outcome has no such values.
+func (r *run) replaceRefused(err error) bool {
+	if r.handedBack || r.replaced || r.err == nil && r.result == nil {
+		return false
+	}
+	// The server's message may quote the value.
+	reason := fmt.Errorf("the database has refused the handler's result or error with SQLSTATE %s", serverError(err).Code)
+	if r.err == nil {
+		reason = forceDiscard(reason)
+	} else if d, ok := errors.AsType[discard](r.err); ok {
+		reason = discard{err: reason, forced: d.forced}
+	}
+	r.err, r.trace, r.result, r.storedResult, r.replaced = reason, "", nil, nil, true
+	r.log.Store(nil)
+	return true
+}
+
 // closeKeys closes the resource keys that handlers asked to close. No task with such a key starts until the longest delay requested for
 // that key has passed. closeKeys must run before the outcomes are written, because writing them frees the keys' capacity for other tasks.
-// It returns an error only for an outage or a lock timeout. Other errors are just logged, so that an invalid key does not block the
-// outcomes.
+// It returns an error only for an outage, which includes a lock timeout. Other errors are just logged, so that an invalid key does not
+// block the outcomes.
 func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 	longest := make(map[string]time.Duration)
 	for _, r := range runs {
@@ -97,7 +117,7 @@ func (o *outcomeWriter) closeKeys(ctx context.Context, runs []*run) error {
 		_, err := workerCall(ctx, o.w, func(db gen.DB) (struct{}, error) {
 			return struct{}{}, gen.CloseScope(ctx, db, gen.CloseScopeParams{Key: key, Delay: &delay, Wait: new(false), Namespace: &o.w.client.namespace})
 		})
-		if conn.Unavailable(err) || isLockTimeout(err) {
+		if conn.Unavailable(err) {
 			return err
 		} else if err != nil {
 			o.w.log.Error("resource key not closed", "key", key, "error", err)
@@ -132,14 +152,14 @@ func (o *outcomeWriter) fail(ctx context.Context, failed []*run) (lost []uuid.UU
 		}
 		text := r.err.Error()
 		p.Errors = append(p.Errors, cleanText(text[:min(len(text), maxErrorBytes)]))
-		p.ErrorTypes = append(p.ErrorTypes, errorType(r.err))
+		p.ErrorTypes = append(p.ErrorTypes, errcopy.TypeName(r.err))
 		p.ErrorTraces = append(p.ErrorTraces, cleanText(r.trace))
 		p.RetryAfter = append(p.RetryAfter, after)
 		p.Discard = append(p.Discard, errors.As(r.err, new(discard)))
 	}
 	written, err := workerCall(ctx, o.w, func(db gen.DB) ([]gen.Failure, error) { return gen.FailMany(ctx, db, p) })
 	for _, r := range failed {
-		r.unconfirmed = r.unconfirmed || conn.Unavailable(err)
+		r.unconfirmed = r.unconfirmed || conn.Unreachable(err)
 	}
 	for i, f := range written {
 		switch {
@@ -189,7 +209,7 @@ func (o *outcomeWriter) report(r *run, f gen.Failure) {
 // failureAttributes describes a failed attempt for the log.
 func (r *run) failureAttributes() []any {
 	args := []any{"task", r.ID, "name", r.Name, "attempt", r.Attempt, "max_attempts", r.MaxAttempts, "error", r.loggedError()}
-	if kind := cmp.Or(errorType(r.err), r.panicType); kind != "" {
+	if kind := cmp.Or(errcopy.TypeName(r.err), r.panicType); kind != "" {
 		args = append(args, "error_type", kind)
 	}
 	if r.trace != "" {

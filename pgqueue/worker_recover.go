@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"slices"
 	"time"
+
+	"github.com/pgqueue/pgqueue/internal/errcopy"
 )
 
 const (
@@ -29,6 +31,9 @@ type frozenError struct {
 
 func (f *frozenError) Error() string   { return f.text }
 func (f *frozenError) Unwrap() []error { return f.directives }
+
+// OriginalType implements the interface of errcopy.TypeName.
+func (f *frozenError) OriginalType() string { return f.kind }
 
 // freeze copies err into a frozenError. It must run on the handler's goroutine, because err's methods may block or call runtime.Goexit. If
 // they panic, or if err wraps itself, ok is false and the copy's text describes that problem.
@@ -63,7 +68,7 @@ func (r *run) freeze(err error) (f *frozenError, ok bool) {
 	if errors.Is(err, ErrNoKey) {
 		f.directives = append(f.directives, ErrNoKey)
 	}
-	f.kind = errorType(err)
+	f.kind = errcopy.TypeName(err)
 	f.text = err.Error()
 	return f, true
 }

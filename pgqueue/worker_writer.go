@@ -2,7 +2,6 @@ package pgqueue
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,30 +9,43 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 )
 
 const (
-	// maxOutcomes is how many outcomes may be queued for the next write before handlers block.
-	maxOutcomes = 1000
+	// maxOutcomes is how many outcomes may wait for a write before handlers block, which stops the claims. An outcome counts once more for
+	// each outcomeBytes of its size.
+	maxOutcomes  = 1000
+	outcomeBytes = 16 << 10
 	// outcomeDelay is how long the writer waits for more outcomes after the first one arrives, so that it can write them together.
 	outcomeDelay = time.Millisecond
 	// minLockPause and maxLockPause bound how long the writer waits before it retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
 	maxLockPause = time.Second
+	// minErrorPause and maxErrorPause are the same for an outcome whose write has failed with an error that is not an outage.
+	minErrorPause = 100 * time.Millisecond
+	maxErrorPause = 30 * time.Second
 	// lockWarning is how long a lock may block an outcome before the worker logs a warning.
 	lockWarning = 5 * time.Second
 )
 
 // outcomeWriter writes the outcomes of runs to the database in batches. Outcomes that arrive during one write are collected for the next.
-// Outcomes that would have to wait for a lock are set aside and retried between batches, so that they do not delay the rest.
+// Outcomes that would have to wait for a lock, or whose write fails, are set aside and retried between batches, so that they do not delay
+// the rest.
+//
+// The writer keeps each outcome until the server has answered for it or the worker has stopped, even if its lease is lost. The server
+// ignores an outcome that comes too late.
 type outcomeWriter struct {
 	w       *Worker
 	delayed []*outcomeBatch // the batches to retry, ordered by due time; used only by the write method
 	written chan struct{}   // closed when the write method returns
+	failing *conn.Outage    // logs the errors that are not an outage of the database
 
 	mu       sync.Mutex
 	pending  []*run
-	notFull  *sync.Cond // broadcast when the writer has taken the pending outcomes
+	queued   int        // the weight of pending
+	failed   int        // the weight of the batches in delayed that have failed
+	notFull  *sync.Cond // broadcast when either weight may have fallen
 	signal   signal     // wakes the writer; notified by addNow and flush, and by add when pending becomes nonempty or full
 	flushing bool       // set by flush; add then drops the outcomes of handlers that outlive the shutdown
 }
@@ -45,6 +57,7 @@ type outcomeBatch struct {
 
 	locked    bool // a write of these runs hit a lock timeout, so check which tasks are locked before writing again
 	uncertain bool // an earlier write returned an error, but may have committed
+	failed    bool // a write of these runs has failed with an error that is not an outage
 	logged    bool
 	since     time.Time // when these runs were first set aside for a retry
 	due       time.Time
@@ -52,27 +65,40 @@ type outcomeBatch struct {
 
 func newOutcomeWriter(w *Worker) *outcomeWriter {
 	o := &outcomeWriter{w: w, signal: newSignal(), written: make(chan struct{})}
+	o.failing = &conn.Outage{Log: w.log, Lost: "outcomes cannot be written, retrying", Back: "outcomes written after earlier errors"}
 	o.notFull = sync.NewCond(&o.mu)
 	return o
 }
 
-// add queues a handler's outcome for writing. It blocks while maxOutcomes are pending, and drops the outcome if flush has been called.
+// add queues a handler's outcome for writing, and then blocks while the writer is full. It drops the outcome if flush has been called.
 func (o *outcomeWriter) add(r *run) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for len(o.pending) >= maxOutcomes && !o.flushing {
-		o.notFull.Wait()
-	}
 	if o.flushing {
 		return
 	}
 	o.pending = append(o.pending, r)
-	if n := len(o.pending); n == 1 || n == maxOutcomes {
+	if o.queued += weigh(r); len(o.pending) == 1 || o.queued >= maxOutcomes {
 		o.signal.notify()
+	}
+	for o.queued+o.failed > maxOutcomes && !o.flushing {
+		o.notFull.Wait()
 	}
 }
 
-// addNow queues the outcomes of runs for writing. Unlike add, it does not block when maxOutcomes are already pending.
+// weigh returns how much the outcomes of runs count toward maxOutcomes.
+func weigh(runs ...*run) (weight int) {
+	for _, r := range runs {
+		size := len(r.storedResult) + len(r.trace)
+		if r.err != nil {
+			size += len(r.err.Error())
+		}
+		weight += 1 + size/outcomeBytes
+	}
+	return weight
+}
+
+// addNow queues the outcomes of runs for writing. Unlike add, it never blocks.
 func (o *outcomeWriter) addNow(runs []*run) {
 	if len(runs) == 0 {
 		return
@@ -111,12 +137,27 @@ func (o *outcomeWriter) write(ctx context.Context) {
 			o.persist(ctx, &b)
 		}
 		if len(o.delayed) > 0 && (time.Until(o.delayed[0].due) <= 0 || ctx.Err() != nil) {
-			b := o.delayed[0]
-			o.delayed = slices.Delete(o.delayed, 0, 1)
-			o.persist(ctx, b)
+			o.retryNext(ctx)
 		}
 		last = last || ctx.Err() != nil
 	}
+}
+
+// retryNext writes the first batch of o.delayed. It counts in o.failed until then, so that no handler gets past a writer that stays full.
+func (o *outcomeWriter) retryNext(ctx context.Context) {
+	b := o.delayed[0]
+	o.delayed = slices.Delete(o.delayed, 0, 1)
+	if b.failed {
+		defer o.addFailed(-weigh(b.runs...))
+	}
+	o.persist(ctx, b)
+}
+
+func (o *outcomeWriter) addFailed(weight int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failed += weight
+	o.notFull.Broadcast()
 }
 
 // collect waits until an outcome arrives or a batch in o.delayed is due for a retry. It then takes all outcomes from o.pending and returns
@@ -134,7 +175,7 @@ func (o *outcomeWriter) collect(ctx context.Context) (runs []*run, last bool) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	runs, o.pending = o.pending, make([]*run, 0, len(o.pending))
+	runs, o.pending, o.queued = o.pending, make([]*run, 0, len(o.pending)), 0
 	o.notFull.Broadcast()
 	return runs, o.flushing
 }
@@ -145,32 +186,47 @@ func (o *outcomeWriter) urgent() bool {
 	return slices.ContainsFunc(o.pending, (*run).hasResourceKeys)
 }
 
-// persist writes a batch, except for the runs that it moves to o.delayed. It retries a failed write during a retryPeriod, and then
-// gives up, because the tasks may belong to other workers by then. Retrying is safe even if an earlier try committed, because a write
-// ignores tasks that have ended. The timeout grows over the first three tries, in case the server is slow.
+// persist writes a batch, except for the runs that it moves to o.delayed. During an outage, it retries until ctx ends, and other outcomes
+// wait. Retrying is safe even if an earlier try committed, because a write ignores tasks that have ended. The timeout grows over the first
+// three tries, in case the server is slow.
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
-	period := o.w.beginRetries()
 	for failures := 1; len(b.runs) > 0; failures++ {
+		start := time.Now()
 		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callTimeout())
 		switch {
 		case err == nil:
-		case isLockTimeout(err) || errors.Is(err, ErrInvalidArgument) && len(b.runs) > 1:
-			// A lock timeout here comes from a row that is not a task, such as a resource key's row, because try has already moved the
-			// locked tasks to o.delayed. ErrInvalidArgument means that one of the outcomes is invalid. In both cases, retry the two halves
-			// of the batch separately, to isolate the outcome that causes the error.
-			half := len(b.runs) / 2
-			o.delay(b, b.runs[:half], false)
-			o.delay(b, b.runs[half:], false)
-		case errors.Is(err, ErrInvalidArgument) || period.over() || ctx.Err() != nil:
-			o.giveUp(b.runs, err)
-		default:
+			if b.failed {
+				o.failing.Succeed(start)
+			}
+		case ctx.Err() != nil:
+			if !b.runs[0].handedBack {
+				o.w.log.Error("outcomes not written before the shutdown ended, their tasks may run again", "tasks", len(b.runs), "first", b.runs[0].ID)
+			}
+		case isLockTimeout(err): // on a row that is not a task, such as a resource key's, because try has set the locked tasks aside
+			o.split(b)
+		case conn.Unavailable(err):
 			b.uncertain = true
 			o.w.warn("write outcomes", err)
 			o.w.db.Backoff(ctx, failures)
 			continue
+		case unstorable(err) && len(b.runs) == 1 && b.runs[0].replaceRefused(err):
+			o.w.log.Warn("outcome refused, recording a failure instead", "task", b.runs[0].ID, "name", b.runs[0].Name, "error", err)
+			b.write = o.fail
+			continue
+		default:
+			b.failed = true
+			o.failing.Fail(start, err)
+			o.split(b)
 		}
 		return
 	}
+}
+
+// split has the two halves of a batch retried separately, to isolate the outcome that causes an error.
+func (o *outcomeWriter) split(b *outcomeBatch) {
+	half := len(b.runs) / 2
+	o.delay(b, b.runs[:half], false)
+	o.delay(b, b.runs[half:], false)
 }
 
 // try writes a batch, with limit as the timeout of each write. After a lock timeout, it moves the runs whose tasks are locked to o.delayed
@@ -222,7 +278,7 @@ func (o *outcomeWriter) writeOnce(ctx context.Context, b *outcomeBatch, limit ti
 // delay adds runs to o.delayed as a new batch, so that their outcomes are written later. The parameter "from" is their original batch, and
 // "locked" means that another transaction has locked their tasks.
 // If locked is set or the original batch has only one run, the new batch is due after a pause. The pause grows with the time since the runs
-// were first delayed, up to maxLockPause. Otherwise the new batch is due immediately.
+// were first delayed, up to maxLockPause or maxErrorPause. Otherwise the new batch is due immediately.
 func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if len(runs) == 0 {
 		return
@@ -232,8 +288,9 @@ func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	if b.since.IsZero() {
 		b.since = time.Now()
 	}
-	if locked || len(from.runs) == 1 {
-		waited := time.Since(b.since)
+	if waited := time.Since(b.since); b.failed && !locked && len(from.runs) == 1 {
+		b.due = b.due.Add(min(max(waited, minErrorPause), maxErrorPause))
+	} else if locked || len(from.runs) == 1 {
 		b.due = b.due.Add(min(max(waited/4, minLockPause), maxLockPause))
 		if waited > lockWarning && !b.logged {
 			b.logged = true
@@ -242,18 +299,9 @@ func (o *outcomeWriter) delay(from *outcomeBatch, runs []*run, locked bool) {
 	}
 	at, _ := slices.BinarySearchFunc(o.delayed, b.due, func(other *outcomeBatch, due time.Time) int { return other.due.Compare(due) })
 	o.delayed = slices.Insert(o.delayed, at, &b)
-}
-
-// giveUp drops the outcomes of runs, which could not be written because of err. It retires their leases: the worker stops claiming under
-// those leases, and leases.maintain returns the runs' tasks to the queue.
-func (o *outcomeWriter) giveUp(runs []*run, err error) {
-	if !runs[0].handedBack {
-		o.w.log.Error("outcomes not written, their tasks will run again", "tasks", len(runs), "first", runs[0].ID, "error", err)
+	if b.failed {
+		o.addFailed(weigh(runs...))
 	}
-	for _, r := range runs {
-		o.w.leases.retire(r.lease)
-	}
-	o.finish(runs)
 }
 
 func (o *outcomeWriter) finish(runs []*run) {

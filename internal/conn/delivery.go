@@ -13,6 +13,12 @@ import (
 // deliveryTimeout is how long checkDelivery waits for its test notification to arrive.
 const deliveryTimeout = 2 * time.Second
 
+// The warning that notifications do not arrive consists of these parts, with the cause between them if it is known.
+const (
+	deliveryProblem = "notifications do not arrive, so new tasks wait for the next poll: "
+	deliveryRemedy  = "set ListenConfig (--listen-url) to a direct connection to this database, or NoListen (--no-listen)"
+)
+
 var errSharedSession = errors.New("the connection shares its server session")
 
 // checkDelivery tests whether notifications arrive on conn, and logs a warning if they do not. Each listener completes this test only once.
@@ -22,14 +28,10 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	if l.checked {
 		return nil
 	}
-	const (
-		problem = "notifications do not arrive, so new tasks wait for the next poll: "
-		remedy  = "set ListenConfig (--listen-url) to a direct connection to this database, or NoListen (--no-listen)"
-	)
 	if l.pools.route.tracker.pooled(conn.PgConn()) {
 		err := l.checkSession(ctx, conn)
 		if errors.Is(err, errSharedSession) {
-			l.outage.Log.Warn(problem + "LISTEN does not work through a transaction pooler; " + remedy)
+			l.outage.Log.Warn(deliveryProblem + "LISTEN does not work through a transaction pooler; " + deliveryRemedy)
 		}
 		if err != nil {
 			return err
@@ -40,7 +42,7 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	if l.checked, l.delivers = true, arrived; !arrived {
-		l.outage.Log.Warn(problem + remedy)
+		l.outage.Log.Warn(deliveryProblem + deliveryRemedy)
 	}
 	return nil
 }
@@ -80,13 +82,27 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	return expect(limited, conn, true)
 }
 
+// exec runs LISTEN or UNLISTEN. If that is refused twice in a row, it logs a warning and makes the listener stop listening for good.
+//
+// PgDog refuses with FATAL 58000, which it also sends when it is busy. So that error counts although it is an outage, and one is not enough.
+func (l *listener) exec(ctx context.Context, conn *pgx.Conn, command, channel string) error {
+	_, err := conn.Exec(ctx, command+" "+pgx.Identifier{channel}.Sanitize())
+	if err == nil || Unavailable(err) && !hasCode(err, "58") {
+		l.refusals = 0
+	} else if l.refusals++; l.refusals > 1 {
+		l.shared = true
+		l.outage.Log.Warn(deliveryProblem+"LISTEN is refused; "+deliveryRemedy, "error", err)
+	}
+	return err
+}
+
 // notifySelf sends a test notification from the workers' pool, and reports whether it reaches conn. If the notification cannot be sent,
 // notifySelf returns true, because that failure is no evidence of a problem with conn.
 func (l *listener) notifySelf(ctx context.Context, conn *pgx.Conn) (arrived bool, err error) {
 	ctx, cancel := l.withTimeout(ctx)
 	defer cancel()
 	channel := "pgqueue_check_" + strings.ToLower(rand.Text())
-	if _, err := conn.Exec(ctx, "listen "+channel); err != nil { //sql:connection
+	if err := l.exec(ctx, conn, "listen", channel); err != nil { //sql:connection
 		return false, err
 	}
 	_, notifyErr := l.pools.poolFor(Worker).Exec(ctx, "notify "+channel) //sql:connection

@@ -118,7 +118,7 @@ func (m *lagMeter) replied() {
 // are to be expected of a slow server.
 func (m *lagMeter) connectionFailed(err error) {
 	var network net.Error
-	if errors.As(err, &network) && network.Timeout() || errors.Is(err, context.Canceled) || sqlState(err) == codeTooManyConnections {
+	if errors.As(err, &network) && network.Timeout() || errors.Is(err, context.Canceled) || full(err) {
 		return
 	}
 	m.mu.Lock()

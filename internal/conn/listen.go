@@ -115,7 +115,8 @@ type listener struct {
 
 	checked  bool // checkDelivery has completed
 	delivers bool // its test notification has arrived
-	shared   bool // the connection goes through a transaction pooler, so it must not LISTEN
+	shared   bool // the connection goes through a transaction pooler or one that refuses LISTEN, so it must not LISTEN
+	refusals int  // how many times in a row LISTEN has been refused
 
 	connected atomic.Pointer[context.Context] // ends with the connection
 	offered   chan *pgx.Conn
@@ -234,7 +235,7 @@ func (l *listener) update(ctx context.Context, conn *pgx.Conn, active *[]*Subscr
 	// run sends the command for the channel of s, unless an active subscription has that channel.
 	run := func(command string, s *Subscription) (err error) {
 		if !slices.ContainsFunc(*active, func(other *Subscription) bool { return other.Channel == s.Channel }) {
-			_, err = conn.Exec(ctx, command+" "+pgx.Identifier{s.Channel}.Sanitize())
+			err = l.exec(ctx, conn, command, s.Channel)
 		}
 		return err
 	}

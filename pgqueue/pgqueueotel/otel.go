@@ -4,10 +4,12 @@
 //	client, err := pgqueue.NewClient(ctx, pool, pgqueue.Config{Middleware: []pgqueue.Middleware{telemetry}})
 //
 // An enqueue is a producer span whose context is stored in the task's metadata. Each run is a consumer span in a
-// separate trace, linked to the enqueue, because a task can run days later and more than once.
+// separate trace, linked to the enqueue, because a task can run days later and more than once. Names and
+// attributes follow OpenTelemetry's messaging conventions.
 package pgqueueotel
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +24,8 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
+	"github.com/pgqueue/pgqueue/internal/errcopy"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -55,8 +59,7 @@ type telemetry struct {
 	stuck    metric.Int64Counter
 	waited   metric.Float64Histogram
 	took     metric.Float64Histogram
-	claim    metric.Float64Histogram
-	write    metric.Float64Histogram
+	calls    metric.Float64Histogram
 }
 
 // New returns middleware for pgqueue.Config. List it first to include other middleware in its timings.
@@ -89,14 +92,13 @@ func (h *telemetry) instruments(m metric.Meter) error {
 		errs = append(errs, err)
 		return c
 	}
-	h.enqueued = counter("pgqueue.enqueued", "{task}", "Enqueues by task and outcome: CREATED, REUSED, REPLACED or the SQLSTATE of the rejection")
+	h.enqueued = counter("messaging.client.sent.messages", "{message}", "Enqueues by task and outcome: CREATED, REUSED, REPLACED or a rejection's SQLSTATE")
 	h.executed = counter("pgqueue.executed", "{execution}", "Executions by task and outcome: success, snooze, failure or broken_off")
-	h.claimed = counter("pgqueue.claimed", "{task}", "Tasks claimed")
+	h.claimed = counter("messaging.client.consumed.messages", "{message}", "Tasks claimed")
 	h.stuck = counter("pgqueue.stuck", "{execution}", "Handlers that outlived their context")
 	h.waited = seconds("pgqueue.wait.duration", "Time from when a task was due to its claim, by the server's clock", taskBuckets)
-	h.took = seconds("pgqueue.execution.duration", "Handler duration", taskBuckets)
-	h.claim = seconds("pgqueue.claim.duration", "Claim duration", callBuckets)
-	h.write = seconds("pgqueue.write.duration", "Time spent writing outcomes", callBuckets)
+	h.took = seconds("messaging.process.duration", "Handler duration", taskBuckets)
+	h.calls = seconds("messaging.client.operation.duration", "Duration of enqueues, claims and writes of outcomes", callBuckets)
 	return errors.Join(errs...)
 }
 
@@ -142,30 +144,63 @@ func Observe(provider metric.MeterProvider, client *pgqueue.Client) (metric.Regi
 
 func (h *telemetry) enqueue(next pgqueue.EnqueueFunc) pgqueue.EnqueueFunc {
 	return func(ctx context.Context, requests []pgqueue.Request) ([]pgqueue.Outcome, error) {
-		name := "enqueue batch"
-		attributes := []attribute.KeyValue{attribute.Int("messaging.batch.message_count", len(requests))}
+		subject := attribute.Int("messaging.batch.message_count", len(requests))
 		if len(requests) == 1 {
-			name, attributes = "enqueue "+requests[0].TaskName, []attribute.KeyValue{taskName(requests[0].TaskName)}
+			subject = taskName(requests[0].TaskName)
 		}
-		ctx, span := h.tracer.Start(ctx, name, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(operation("enqueue", "send", attributes...)...))
+		queue := commonQueue(requests, nil)
+		ctx, span := h.tracer.Start(ctx, enqueueSpanName(queue), trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(sending(queue, nil, subject)...))
 		for i := range requests {
 			h.inject(ctx, &requests[i])
 		}
+		start := time.Now()
 		outcomes, err := next(ctx, requests)
-		for i, r := range requests {
-			if err != nil {
-				h.count(ctx, r.TaskName, pgqueue.Receipt{}, err)
-			} else {
-				h.count(ctx, r.TaskName, outcomes[i].Receipt, outcomes[i].Err)
+		took, failure := time.Since(start), err
+		for i := range requests {
+			result := pgqueue.Outcome{Err: err}
+			if err == nil {
+				result = outcomes[i]
+			}
+			h.count(ctx, &requests[i], &result)
+			if failure == nil {
+				failure = result.Err
 			}
 		}
 		if len(outcomes) == 1 && outcomes[0].Err == nil {
-			span.SetAttributes(attribute.String("pgqueue.task.id", outcomes[0].TaskID.String()), attribute.String("pgqueue.disposition", string(outcomes[0].Disposition)))
-			span.SetAttributes(attribute.String("messaging.message.id", outcomes[0].TaskID.String()), attribute.String("messaging.destination.name", outcomes[0].Queue))
+			id := outcomes[0].TaskID.String()
+			span.SetAttributes(attribute.String("pgqueue.task.id", id), attribute.String("messaging.message.id", id),
+				attribute.String("pgqueue.disposition", string(outcomes[0].Disposition)))
 		}
-		end(span, err)
+		queue = commonQueue(requests, outcomes) // only the receipt has a queue that comes from the type's declaration
+		attributes := sending(queue, failure)
+		h.calls.Record(ctx, took.Seconds(), metric.WithAttributes(attributes...))
+		span.SetName(enqueueSpanName(queue))
+		span.SetAttributes(attributes...)
+		end(span, failure)
 		return outcomes, err
 	}
+}
+
+// commonQueue returns the queue of all requests, or "" if they have several or it is not known. outcomes may be nil.
+func commonQueue(requests []pgqueue.Request, outcomes []pgqueue.Outcome) (common string) {
+	for i := range requests {
+		queue := requests[i].Queue
+		if i < len(outcomes) {
+			queue = cmp.Or(outcomes[i].Queue, queue)
+		}
+		if i > 0 && queue != common {
+			return ""
+		}
+		common = queue
+	}
+	return common
+}
+
+func enqueueSpanName(queue string) string {
+	if queue == "" {
+		return "enqueue"
+	}
+	return "enqueue " + queue
 }
 
 func (h *telemetry) inject(ctx context.Context, r *pgqueue.Request) {
@@ -174,8 +209,8 @@ func (h *telemetry) inject(ctx context.Context, r *pgqueue.Request) {
 	r.SetTrace(carrier)
 }
 
-func (h *telemetry) count(ctx context.Context, name string, receipt pgqueue.Receipt, err error) {
-	outcome := string(receipt.Disposition)
+func (h *telemetry) count(ctx context.Context, r *pgqueue.Request, result *pgqueue.Outcome) {
+	outcome, err := string(result.Disposition), result.Err
 	var rejected *pgqueue.Error
 	switch {
 	case errors.As(err, &rejected):
@@ -183,7 +218,8 @@ func (h *telemetry) count(ctx context.Context, name string, receipt pgqueue.Rece
 	case err != nil:
 		outcome = "error"
 	}
-	h.enqueued.Add(ctx, 1, metric.WithAttributes(operation("enqueue", "send", taskName(name), attribute.String("pgqueue.outcome", outcome))...))
+	attributes := sending(cmp.Or(result.Queue, r.Queue), err, taskName(r.TaskName), attribute.String("pgqueue.outcome", outcome))
+	h.enqueued.Add(ctx, 1, metric.WithAttributes(attributes...))
 }
 
 func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
@@ -198,15 +234,24 @@ func (h *telemetry) handle(next pgqueue.HandlerFunc) pgqueue.HandlerFunc {
 		if from.IsValid() {
 			options = append(options, trace.WithLinks(trace.Link{SpanContext: from}))
 		}
-		ctx, span := h.tracer.Start(ctx, "execute "+task.Name, options...)
+		ctx, span := h.tracer.Start(ctx, "execute "+task.Queue, options...)
 		h.waited.Record(ctx, task.Waited.Seconds(), metric.WithAttributes(attributes...))
 		start := time.Now()
 		err := errAborted // the deferred function sees this value only if next panics or calls runtime.Goexit
 		defer func() {
+			failure := err
+			if pgqueue.IsSnooze(err) {
+				failure = nil
+			}
+			if failure != nil {
+				kind := errorType(errcopy.TypeName(failure))
+				attributes = append(attributes, kind)
+				span.SetAttributes(kind)
+			}
 			set := metric.WithAttributes(append(attributes, attribute.String("pgqueue.outcome", outcome(ctx, err)))...)
 			h.executed.Add(ctx, 1, set)
 			h.took.Record(ctx, time.Since(start).Seconds(), set)
-			end(span, err)
+			end(span, failure)
 		}()
 		err = next(ctx, task)
 		return err
@@ -246,13 +291,13 @@ func (h *telemetry) extract(ctx context.Context, metadata json.RawMessage) (cont
 }
 
 func (h *telemetry) onClaimed(ctx context.Context, _ string, tasks int, took time.Duration, err error) {
-	set := metric.WithAttributes(operation("claim", "receive", attribute.Bool("error", err != nil))...)
+	set := metric.WithAttributes(operation("claim", "receive", callError(err)...)...)
 	h.claimed.Add(ctx, int64(tasks), set)
-	h.claim.Record(ctx, took.Seconds(), set)
+	h.calls.Record(ctx, took.Seconds(), set)
 }
 
 func (h *telemetry) onWritten(ctx context.Context, _ string, _ int, took time.Duration, err error) {
-	h.write.Record(ctx, took.Seconds(), metric.WithAttributes(operation("write", "settle", attribute.Bool("error", err != nil))...))
+	h.calls.Record(ctx, took.Seconds(), metric.WithAttributes(operation("write", "settle", callError(err)...)...))
 }
 
 func (h *telemetry) onStuck(ctx context.Context, _ pgqueue.TaskID, name, queue string, _ error) {
@@ -266,6 +311,32 @@ func operation(name, kind string, others ...attribute.KeyValue) []attribute.KeyV
 		attribute.String("messaging.operation.type", kind))
 }
 
+// sending appends to others the attributes of an enqueue that has ended with err. queue is empty if it is not known.
+func sending(queue string, err error, others ...attribute.KeyValue) []attribute.KeyValue {
+	if queue != "" {
+		others = append(others, attribute.String("messaging.destination.name", queue))
+	}
+	return operation("enqueue", "send", append(others, callError(err)...)...)
+}
+
+// callError returns the attribute error.type for a database call that has failed, which is the SQLSTATE if there is one.
+func callError(err error) []attribute.KeyValue {
+	if err == nil {
+		return nil
+	}
+	kind := errcopy.TypeName(err)
+	if rejected, ok := errors.AsType[*pgqueue.Error](err); ok {
+		kind = rejected.Code
+	} else if server := conn.ServerError(err); server != nil {
+		kind = server.Code
+	}
+	return []attribute.KeyValue{errorType(kind)}
+}
+
+func errorType(kind string) attribute.KeyValue {
+	return attribute.String("error.type", cmp.Or(kind, "_OTHER"))
+}
+
 func execution(name, queue string) []attribute.KeyValue {
 	return operation("execute", "process", taskName(name), attribute.String("pgqueue.queue", queue), attribute.String("messaging.destination.name", queue))
 }
@@ -273,8 +344,7 @@ func execution(name, queue string) []attribute.KeyValue {
 func taskName(name string) attribute.KeyValue { return attribute.String("pgqueue.task.name", name) }
 
 func end(span trace.Span, err error) {
-	if err != nil && !pgqueue.IsSnooze(err) {
-		span.SetAttributes(attribute.String("error.type", fmt.Sprintf("%T", err)))
+	if err != nil {
 		span.RecordError(err)
 		span.SetStatus(codes.Error, err.Error())
 	}
