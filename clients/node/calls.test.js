@@ -31,7 +31,7 @@ for (const mode of ['url', 'pool']) {
       polls.length = 0;
       for (let i = 0; i < 10; i++) await perform('ok');
       assert.ok(polls.length < 15, `${polls.length} polls`);
-      assert.ok(polls.some((sql) => !sql.includes('select')));
+      assert.ok(polls.some((sql) => !sql.includes('from pgqueue.poll')));
     });
   });
 }
@@ -220,8 +220,10 @@ for (const [setting, configure] of Object.entries({
     const options = await configure(t);
     if (options.url) await enqueue(pool, 'link', 0);
     await withWorker({ poll: 3600, ...options }, { link, ok }, async () => {
-      await until("poll_state = 'waiting' from pgqueue.lease");
-      if (!options.url) await enqueue(pool, 'link', 0);
+      if (!options.url) {
+        await until("poll_state = 'waiting' from pgqueue.lease");
+        await enqueue(pool, 'link', 0);
+      }
       await until("count(*) = $1 from pgqueue.task where status = 'SUCCESSFUL'", chain.length + 2);
     });
   });
@@ -237,7 +239,7 @@ for (const [name, hidden, settings, expected] of [
     const errors = new Set();
     intercept(t, 'pgqueue.', Infinity, async (send, sql, client) => {
       const results = await send().catch((error) => errors.add(error.code) && Promise.reject(error));
-      if (hidden && sql.includes('pg_backend_pid')) client.processID = results.at(-2).rows[0].pid;
+      if (hidden && sql.includes('pg_backend_pid')) client.processID = ([results].flat().at(-2) ?? results).rows[0].pid;
       return results;
     });
     await Promise.all(['default', `other${expected}`.toLowerCase()].map(async (namespace) => {
@@ -249,7 +251,7 @@ for (const [name, hidden, settings, expected] of [
         }
         assert.deepEqual(await rows('select count(*)::int from pgqueue.lease where namespace = $1', namespace), [[1]]);
       });
-      assert.deepEqual(logged, []);
+      assert.deepEqual(logged.map(({ message }) => /transaction pooler/.test(message)), hidden ? [] : [true]);
     }));
     assert.deepEqual([...errors], expected);
   });
@@ -283,7 +285,7 @@ for (const status of ['RUNNING', 'SUCCESSFUL']) {
   test(`a commit that fails to make a task ${status} fails no other call`, async (t) => {
     await pool.query(`create sequence public.commits;
       create function public.reject() returns trigger language plpgsql as $$ begin
-        if nextval('public.commits') = 1 then raise exception 'rejected' using errcode = '54000'; end if;
+        if nextval('public.commits') = 1 then raise exception 'rejected' using errcode = '40001'; end if;
         return null;
       end $$;
       create constraint trigger reject after update on pgqueue.task_live initially deferred

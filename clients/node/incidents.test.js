@@ -123,7 +123,7 @@ test('a final failure is one error, with its fields in pino', async (t) => {
   const handlers = { bug, unanswered: bug, nul: () => '\0', discard: () => Promise.reject(new Discard('spam')) };
   await withWorker({ logger }, handlers, async () => {
     for (const name of ['bug', 'nul', 'discard']) await assert.rejects(perform(name, null, { maxAttempts: 2, backoff: 0.001 }));
-    intercept(t, 'pgqueue.fail(', 1, (send) => send().then(lost));
+    intercept(t, 'pgqueue.fail_many', 1, (send) => send().then(lost));
     await assert.rejects(perform('unanswered', null, { maxAttempts: 1 }));
   });
   assert.deepEqual(

@@ -5,7 +5,7 @@ import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import pg from 'pg';
 import { eventually, FULL_POLL, intercept, newPool, perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
-import { awaitResult, enqueue, enqueueMany, ResultTimeout, sendSignal, UnknownTaskError, Worker } from './worker/index.js';
+import { awaitResult, Discard, enqueue, enqueueMany, ResultTimeout, RetryAfter, sendSignal, UnknownTaskError, Worker } from './worker/index.js';
 
 const bad = () => assert.fail();
 const sql = ({ payload, transaction }) =>
@@ -58,6 +58,28 @@ test('outcomes share a statement, and a locked task delays no other', async (t) 
     await locker.query('rollback');
     assert.equal(await resultOf(locked), 0);
   });
+});
+
+test('failures share a statement, keep their own details, and do not wait for a locked task', async (t) => {
+  const errors = [new Error('locked'), new TypeError('"\\\',{}'), new Discard('NULL'), new RetryAfter(3600, 'later')];
+  const [locked] = await enqueueMany(pool, [...errors.keys()].map((payload) => ({ taskName: 'raise', payload, maxAttempts: payload < 3 ? 1 : 2 })));
+  const locker = await pool.connect();
+  t.after(() => locker.release(true));
+  let lock;
+  const raise = async ({ payload }) => {
+    await (lock ??= locker.query(`begin; select pgqueue.guard(id, lease_number) from pgqueue.task where id = '${locked.taskId}'`));
+    throw errors[payload];
+  };
+  const logged = await withWorker({}, { raise }, async () => {
+    await until('count(*) = 3 from pgqueue.attempt');
+    assert.deepEqual(await rows('select count(distinct xmin::text)::int from pgqueue.attempt'), [[1]]);
+    await locker.query('rollback');
+    await assert.rejects(resultOf(locked), { status: 'FAILED' });
+  });
+  assert.deepEqual(await rows(`select t.status, a.error, a.error_type, strpos(a.error_trace, a.error) > 0, t.run_after > now() + '59 min'
+    from pgqueue.task t join pgqueue.attempt a on a.task_id = t.id order by t.payload`),
+  ['FAILED', 'FAILED', 'DISCARDED', 'READY'].map((status, i) => [status, errors[i].message, errors[i].name, true, i === 3]));
+  assert.deepEqual(logged.filter(({ level }) => level === 'error').map(({ error }) => error), [errors[1], errors[0]]);
 });
 
 test('prefetched tasks wait for a slot, and return to the queue behind a slow handler', async () => {
@@ -178,9 +200,9 @@ for (const cause of ['cancellation', 'timeout']) {
     await until("count(*) = 2 from pgqueue.task where status = 'RUNNING'");
     if (cause === 'cancellation') await rows('select pgqueue.cancel($1)', deaf.taskId);
     await eventually(() => worker.health().stuck_handlers === 1);
-    await until('renewed_at > $1 from pgqueue.lease', (await rows('select now()'))[0][0]); // a poll may have been on its way
+    await until('max(renewed_at) > $1 from pgqueue.lease', (await rows('select now()'))[0][0]); // a poll may have been on its way
     const next = await enqueue(pool, 'next');
-    await until('renewed_at > $1 from pgqueue.lease', next.createdAt);
+    await until('max(renewed_at) > $1 from pgqueue.lease', next.createdAt);
     assert.equal(worker.health().draining, cause === 'timeout');
     events.emit('other');
     await resultOf(other);

@@ -138,8 +138,15 @@ const ENCODERS = {
   'integer[]': asIntegers, 'text[]': asTexts, 'uuid[]': asTexts,
 };
 
-/** @param {string} name */
-export const snakeCase = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+/** @type {Map<string, string>} */
+const sqlNames = new Map();
+
+/** @param {string} name of a known argument */
+export function snakeCase(name) {
+  const sqlName = sqlNames.get(name) ?? name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  sqlNames.set(name, sqlName);
+  return sqlName;
+}
 
 /** @param {Record<string, unknown>} options @param {Record<string, SqlType>} types @returns {Argument[]} */
 export function withTypes(options, types) {

@@ -1,20 +1,22 @@
 // Connects to the primary with the URLs that Go and the CLI accept. pg itself takes one host, and ignores connect_timeout.
 import { promisify } from 'node:util';
-import pg from 'pg';
 import { withRemedy } from './errors.js';
+import { secureClient } from './security.js';
 import { within } from './time.js';
 
+/** @import pg from 'pg' */
+
 const HOST_TIMEOUT = 3; // seconds for each of several hosts, unless the URL has connect_timeout
-const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?]*@)?)([^/?]*)([^?]*)\??(.*)$/s;
-const UNSUPPORTED = ['passfile', 'service', 'hostaddr', 'sslpassword']; // pg ignores them, which can be why a connection fails
+const URL_PARTS = /^(postgres(?:ql)?:\/\/(?:[^/?]*@)?)([^/?]*)([^?]*)/s;
+const UNSUPPORTED = ['passfile', 'hostaddr']; // pg ignores them, which can be why a connection fails
 
 /**
  * Splits a URL into one for each of its hosts, which are listed before the path or in the parameter host.
  * @param {string} url @returns {{urls: string[], params: URLSearchParams}}
  */
 export function parse(url) {
-  const [, start, authority = '', path, query = ''] = URL_PARTS.exec(url) ?? [];
-  const params = new URLSearchParams(query);
+  const [, start, authority = '', path] = URL_PARTS.exec(url) ?? [];
+  const params = new URLSearchParams(/\?(.*)/s.exec(url)?.[1]); // pg accepts any scheme
   const hosts = (params.get('host') ?? authority).split(',');
   if (hosts.length === 1) return { urls: [url], params };
   const ports = params.get('port')?.split(',') ?? [];
@@ -48,7 +50,7 @@ export class Connector {
     const errors = [];
     for (const i of order) {
       try {
-        const client = new pg.Client({ connectionString: urls[i], connectionTimeoutMillis: timeout, keepAlive: true });
+        const client = secureClient(urls[i], params, { connectionTimeoutMillis: timeout, keepAlive: true });
         await open(client, timeout, urls.length > 1 || params.has('target_session_attrs'));
         this.#first = i;
         return client;

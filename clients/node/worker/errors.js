@@ -159,10 +159,17 @@ export function sqlstate(error) {
 }
 
 /**
- * Whether a call failed because of an outage, a failover or a lock, and may succeed if repeated.
+ * Whether an error of the server or a pooler says nothing about the call. pg reports the severity in the server's language, so the codes
+ * that are always FATAL are listed too.
+ * @param {any} error
+ */
+const isOutage = ({ code, severity }) => ['FATAL', 'PANIC'].includes(severity) || /^(08|5[378]|55P03|25006|25P0[34]|28P01)/.test(code);
+
+/**
+ * Whether a call got no reply or met an outage, and may succeed if repeated.
  * @param {unknown} error
  */
-export const isTransient = (error) => /^(08|53|57|55P03|25006|25P03|$)/.test(sqlstate(error));
+export const isTransient = (error) => !sqlstate(error) || isOutage(error);
 
 /**
  * Whether the server has rolled a statement back because of a lock, a timeout or a cancel request. The connection still works.
@@ -171,17 +178,26 @@ export const isTransient = (error) => /^(08|53|57|55P03|25006|25P03|$)/.test(sql
 export const isInterrupted = (error) => ['55P03', '57014'].includes(sqlstate(error));
 
 /**
- * Whether the application's library has lost a connection or cannot open one. Unlike isTransient, it is false for an unknown error,
- * such as that of a client which will never reconnect.
+ * Like isTransient, for a call through the application's library. It is false for an unknown error, such as that of a client which will
+ * never reconnect.
  * @param {unknown} error
  */
 export function isDisconnect(error) {
-  const { code, message } = driverError(error);
-  return /^(08|57P0[1235]|53300)/.test(code) || NETWORK_CODES.includes(code) || /Connection terminated (unexpectedly|due to)/.test(message);
+  const cause = driverError(error);
+  return isOutage(cause) || NETWORK_CODES.includes(cause.code) || /Connection terminated (unexpectedly|due to)/.test(cause.message);
 }
 
 /**
- * Whether a value was rejected as invalid or too large.
+ * Whether an error comes from a connection that had been opened, rather than from the attempt to open one.
  * @param {unknown} error
  */
-export const isBadValue = (error) => /^(22|54)/.test(sqlstate(error));
+export function hadConnection(error) {
+  const { code, message } = driverError(error);
+  return /^(57P0[12]|57014|55P03|ECONNRESET|EPIPE|CONNECTION_CLOSED)/.test(code) || /Connection terminated unexpectedly/.test(message);
+}
+
+/**
+ * Whether a value was rejected as invalid or too large. A full queue of notifications has the same SQLSTATE as a large value.
+ * @param {any} error
+ */
+export const isBadValue = (error) => /^(22|54)/.test(sqlstate(error)) && error.routine !== 'PreCommit_Notify';

@@ -112,10 +112,11 @@ function checkKept(original, value) {
 /**
  * Like JSON.stringify, but writes a bigint, LargeInteger or LongDecimal as a number, and throws instead of losing data or work. A function
  * inside an object is omitted as usual, because a driver's results have some.
- * @param {unknown} value @param {(value: any) => unknown} [convert] replaces a value before it is checked @returns {string | undefined}
+ * @param {unknown} value @param {(value: any) => unknown} [convert] replaces an object before it is checked @returns {string | undefined}
  */
 export function stringifyJson(value, convert) {
   return JSON.stringify(value, function mark(key, found) {
+    if ((typeof found === 'string' || Number.isFinite(found)) && found === this[key]) return found;
     const converted = convert ? convert(found) : found;
     if (typeof converted === 'function' && (converted === value || (this === value && Array.isArray(value)))) {
       throw new TypeError('it holds a function, whose work has not run; call it');

@@ -1,6 +1,7 @@
 // The connection that receives notifications. It also carries the heartbeats, which reveal when it has gone silent.
 import pg from 'pg';
-import { isInterrupted } from './errors.js';
+import { isInterrupted, isTransient } from './errors.js';
+import { isDirect, sharesSession } from './pooler.js';
 import { jitter, pause } from './time.js';
 
 /** @import { Database, Options } from './database.js' */
@@ -11,10 +12,14 @@ import { jitter, pause } from './time.js';
  * @property {AbortController} ended
  * @property {number} calls under way or queued
  * @property {Promise<unknown>} last fulfilled when they have all ended
+ * @property {Promise<boolean>} [usable] whether it may listen
  * @property {boolean} [notifies] whether the settings let the worker's own calls send notifications
  */
 
 const NOTIFIES = "(current_setting('pgqueue.notify', true) = any ('{off,false,no,0}')) is not true as notifies";
+
+/** PgDog refuses LISTEN with the SQLSTATE of an outage. @param {any} error */
+const isRefusal = (error) => !isTransient(error) || /pub\/sub.* disabled/.test(error.message);
 
 export class Listener {
   #db;
@@ -25,6 +30,7 @@ export class Listener {
   /** @type {Session | undefined} */
   #session;
   #loop = new AbortController();
+  #pollsOnly = false; // the connection then only carries the heartbeats
   /** Notifications are known to arrive. A successful LISTEN does not show that. */
   proven = false;
 
@@ -89,14 +95,38 @@ export class Listener {
   /** @param {Session} session */
   async #subscribe(session, first = '') {
     const lease = this.#lease;
-    const listen = [this.#db.config.namespace, lease?.id].map((name) => `listen ${pg.escapeIdentifier(`pgqueue:${name}`)}; `);
+    const listen = [this.#db.config.namespace, lease?.id].map((name) => `listen ${pg.escapeIdentifier(`pgqueue:${name}`)}`);
     try {
-      const [{ notifies }] = await this.#inTurn(session, () => this.#db.send(session.client, `${first}${listen.join('')}select ${NOTIFIES}`));
-      session.notifies = notifies;
+      if (this.#pollsOnly || !await (session.usable ??= this.#check(session))) return;
+      await this.#send(session, first + listen.join('; ')).catch((error) => {
+        if (isRefusal(error)) this.#useOnlyPolls(`LISTEN was refused: ${error}`);
+        throw error;
+      });
       if (session === this.#session && lease === this.#lease) this.#setListening(true);
     } catch (error) {
-      this.#fail(session, error);
+      if (this.#pollsOnly) this.#end(session);
+      else this.#fail(session, error);
     }
+  }
+
+  /** A LISTEN would stay in a shared session, whose other clients would get the notifications. @param {Session} session */
+  async #check(session) {
+    const [{ pid, notifies }] = await this.#send(session, `select pg_backend_pid() as pid, ${NOTIFIES}`);
+    session.notifies = notifies;
+    if (isDirect(session.client, pid) || !await sharesSession((sql) => this.#send(session, sql), (sql) => this.#db.queryOwn(sql))) return true;
+    this.#useOnlyPolls('LISTEN does not work through a transaction pooler');
+    return false;
+  }
+
+  /** @param {string} reason */
+  #useOnlyPolls(reason) {
+    if (!this.#pollsOnly) this.#db.log.warn(`notifications do not arrive, so new tasks wait for the next poll: ${reason}`, {});
+    this.#pollsOnly = true;
+  }
+
+  /** @param {Session} session @param {string} sql */
+  #send(session, sql) {
+    return this.#inTurn(session, () => this.#db.send(session.client, sql));
   }
 
   /** @param {Session} session @param {pg.Notification} notification */

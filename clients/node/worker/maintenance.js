@@ -16,6 +16,7 @@ const MAX_HOLD = 30; // seconds for which a job is left to a runner that a slow 
 export class Maintenance {
   #db;
   #done;
+  #mayReap;
   #runner = randomUUID();
   #overdue = new Map(JOBS.map((job) => [job, new AbortController()]));
   #reportedAt = now() - STALE;
@@ -23,10 +24,11 @@ export class Maintenance {
   #listed = new Map();
   #stagger = 1 + Math.random();
 
-  /** @param {Database} db @param {AbortSignal} done */
-  constructor(db, done) {
+  /** @param {Database} db @param {AbortSignal} done @param {() => boolean} mayReap */
+  constructor(db, done, mayReap) {
     this.#db = db;
     this.#done = done;
+    this.#mayReap = mayReap;
     done.addEventListener('abort', () => this.#overdue.forEach((job) => job.abort())); // ends the waits
   }
 
@@ -50,6 +52,10 @@ export class Maintenance {
     let { timeout } = this.#db;
     await this.#standBy(job);
     while (!this.#done.aborted) {
+      if (job === 'reap' && !this.#mayReap()) {
+        await pause(0.25, this.#done);
+        continue;
+      }
       try {
         const [{ seconds, overdue, lost }] = await this.#db.query(sql, { timeout, small: job === 'watch' });
         reportLost(this.#db.log, lost);

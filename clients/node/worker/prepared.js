@@ -1,6 +1,7 @@
 // Prepares a frequent call on those of the worker's own connections that have a session to themselves.
 import { createHash } from 'node:crypto';
 import { sqlstate } from './errors.js';
+import { isDirect } from './pooler.js';
 import { literal, select } from './sql.js';
 
 /** @import { Args, Exchange } from './database.js' */
@@ -44,10 +45,8 @@ export class PreparedCall {
       }
       const plain = select(this.#function, args, this.#columns);
       if (prepared !== undefined) return send(plain);
-      // A pooler makes up the process ID that it gives to its client.
       const results = await send(`select pg_backend_pid() as pid; ${plain}`);
-      const direct = 'processID' in client && client.processID === results[results.length - 2][0].pid;
-      sessions.set(client, direct ? new Set() : null);
+      sessions.set(client, isDirect(client, results[results.length - 2][0].pid) ? new Set() : null);
       return results;
     };
   }

@@ -1,7 +1,6 @@
 // Builds the text of a worker's statements.
-import pg from 'pg';
 
-/** @typedef {string | number | boolean | (string | number | undefined)[] | undefined} Value */
+/** @typedef {string | number | boolean | (string | number | boolean | undefined)[] | undefined} Value */
 
 /** Returns a value in PostgreSQL's input syntax. @param {unknown} value */
 export function inputText(value) {
@@ -14,7 +13,10 @@ export function inputText(value) {
  * @param {Value} value @returns {string}
  */
 export function literal(value) {
-  return value === undefined ? 'null' : pg.escapeLiteral(inputText(value));
+  if (value === undefined) return 'null';
+  // pg.escapeLiteral gives the same result, but builds it one character at a time.
+  const text = inputText(value).replaceAll("'", "''");
+  return text.includes('\\') ? ` E'${text.replaceAll('\\', '\\\\')}'` : `'${text}'`;
 }
 
 /**

@@ -7,17 +7,19 @@ import { Loan } from './loan.js';
 import { about, warnOnce } from './log.js';
 import { transactionStart } from './queryable.js';
 import { literal } from './sql.js';
-import { interval, jitter, now, pause } from './time.js';
+import { backoff, interval, now, pause } from './time.js';
 import { TransactionMisuse } from './transaction-control.js';
 
 /** @import pg from 'pg' */
 /** @import { Queryable } from './api.js' */
 /** @import { Args, Database } from './database.js' */
+/** @import { Lease } from './lease.js' */
 /** @import { Task } from './task.js' */
 /** @typedef {Pick<DatabaseStore, 'call' | 'complete' | 'isCompleted' | 'children' | 'reportUsage' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
 
 // One message, so that a transaction pooler cannot lend the session out in between. DISCARD ALL would also drop prepared statements and plans.
-const COMMIT_AND_RESET = `commit; close all; reset session authorization; reset role; reset all; unlisten *;
+// PgDog refuses a message that has both RESET and other statements.
+const COMMIT_AND_RESET = `commit; close all; do $$ begin reset session authorization; reset role; reset all; end $$; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
 /**
@@ -38,15 +40,17 @@ const transactions = new WeakMap();
 export class DatabaseStore {
   #db;
   #task;
+  #lease;
   #key;
   #markers = 0;
   #calls = 0;
   #callEnded = -Infinity;
 
-  /** @param {Database} db @param {Task} task */
-  constructor(db, task) {
+  /** @param {Database} db @param {Task} task @param {Lease} lease */
+  constructor(db, task, lease) {
     this.#db = db;
     this.#task = task;
+    this.#lease = lease;
     this.#key = { task_id: task.id, lease_number: task.leaseNumber };
   }
 
@@ -71,8 +75,10 @@ export class DatabaseStore {
   async call(name, args, columns = 'r') {
     const open = this.#open();
     const sql = this.#db.statement(name, { ...this.#key, ...args }, columns);
-    const send = (/** @type {string} */ text) => this.#rows(text, open?.client);
-    return (await (open && name === 'save_step' ? this.#marked(open, sql, send) : send(sql)))[0];
+    const saving = name === 'save_step';
+    // A timeout or cancellation must not lose the result of a step that has run.
+    const send = (/** @type {string} */ text) => this.#rows(text, open?.client, saving ? this.#db.closed : this.#task.signal);
+    return (await (open && saving ? this.#marked(open, sql, send) : send(sql)))[0];
   }
 
   /** @template T @param {Transaction} open @param {string} sql @param {(sql: string) => Promise<T>} send */
@@ -143,10 +149,10 @@ export class DatabaseStore {
   }
 
   /** @param {string} sql @param {pg.Client} [client] */
-  async #rows(sql, client) {
+  async #rows(sql, client, signal = this.#task.signal) {
     this.#calls++;
     try {
-      return await (client ? this.#db.send(client, sql) : this.#persist(() => this.#db.query(sql)));
+      return await (client ? this.#db.send(client, sql) : this.#persist(() => this.#db.query(sql), signal));
     } catch (error) {
       throw translate(error);
     } finally {
@@ -156,18 +162,17 @@ export class DatabaseStore {
   }
 
   /**
-   * Outlasts a short outage. A stop ends the repeats but not a call, so a step that has run is still saved.
-   * @template T @param {() => Promise<T>} call
+   * Repeats a call during an outage, for as long as the lease is held.
+   * @template T @param {() => Promise<T>} call @param {AbortSignal} signal ends the repeats, but not a call
    */
-  async #persist(call) {
-    const giveUpAt = now() + this.#db.config.lease;
-    for (let delay = 0.05; ; delay = Math.min(2 * delay, 1)) {
+  async #persist(call, signal) {
+    for (let failures = 1; ; failures++) {
       try {
         return await call();
       } catch (error) {
-        if (!isTransient(error) || now() >= giveUpAt) throw error;
-        await pause(jitter(delay), this.#task.signal);
-        if (this.#task.signal.aborted) throw error;
+        if (!isTransient(error) || !this.#lease.held() || this.#db.closed.aborted) throw error;
+        await pause(backoff(failures, this.#db.config.lease), signal);
+        if (signal.aborted) throw error;
         this.#warn('retrying', error);
       }
     }
@@ -215,12 +220,11 @@ export class DatabaseStore {
 
   async #begin() {
     // The timeout releases guard's lock if this host disappears.
-    const sql = `begin isolation level read committed;
-      select pg_backend_pid() as pid, extract(epoch from now())::text as started, ${this.#db.pool.customized} as customized,
-        set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
+    const sql = `select pg_backend_pid() as pid, extract(epoch from now())::text as started, ${this.#db.pool.customized} as customized,
+      set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
-      return await this.#persist(() => this.#db.acquire(sql, signal)); // after a restart, every pooled connection can be stale
+      return await this.#persist(() => this.#db.begin(sql, signal), signal); // after a restart, every pooled connection can be stale
     } catch (error) {
       throw signal.reason ?? error;
     }

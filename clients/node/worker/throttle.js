@@ -5,8 +5,8 @@ import { jitter, now } from './time.js';
 
 const MAX_PAUSE = 5; // seconds
 
-/** PgBouncer has no SQLSTATE of its own for this. @param {any} error */
-const isFull = (error) => sqlstate(error).startsWith('53') || /no more connections allowed/.test(error?.message);
+/** PgBouncer and Supavisor have no SQLSTATE of their own for this. @param {any} error */
+const isFull = (error) => sqlstate(error).startsWith('53') || /no more connections allowed|max client(s| connections) reached/i.test(error?.message);
 
 /** @param {any} error */
 const isTimeout = (error) => /timeout|timed ?out/i.test(error?.message);
