@@ -192,9 +192,6 @@ $$;
 {{ end }}
 
 {{- define "close barrier" }}
--- Do not validate function bodies, because that would make the upgrade hold its locks longer. Validation would also reject a function that
--- uses an enum value added by the upgrade, since PostgreSQL allows a new value to be used only after its transaction has committed.
-set local check_function_bodies = off;
 do $$
 declare
 	v_tables constant regclass[] := array(
@@ -205,6 +202,9 @@ declare
 	v_table regclass;
 	v_until timestamptz;
 begin
+	-- Do not validate function bodies, because that would make the upgrade hold its locks longer. Validation would also reject a function
+	-- that uses an enum value added by the upgrade, since PostgreSQL allows a new value to be used only after its transaction has committed.
+	set local check_function_bodies = off;
 {{- template "sequential" }}
 	if to_regproc('pgqueue._upgrade_barrier') is null then
 		return;

@@ -9,9 +9,9 @@ Lifts the limits on the current transaction. If the client freezes or loses its 
 its locks. A shorter transaction_timeout (PostgreSQL 17) still serves that purpose, down to 5 seconds.
 */ -}}
 {{- define "lift timeouts" }}
-set local idle_in_transaction_session_timeout = '30s';
 do $$
 begin
+	set local idle_in_transaction_session_timeout = '30s';
 	if current_setting('statement_timeout') <> '0' or current_setting('transaction_timeout', true) <> '0' then
 		perform set_config(s.name, '0', true)
 		from pg_settings s

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from contextlib import closing
+from contextlib import closing, contextmanager
 from pathlib import Path
 from unittest.mock import PropertyMock, patch
 
@@ -25,7 +25,10 @@ class Calls(Relayed):
     def setUp(self):
         super().setUp()
         self.settings["concurrency"] = 5
-        self.enterContext(self.assertNoLogs("pgqueue", "WARNING"))
+        self.enterContext(self.checking_warnings())
+
+    def checking_warnings(self):
+        return self.assertNoLogs("pgqueue", "WARNING")
 
     def without_timers(self):
         """A poll after next_poll would find a task by chance."""
@@ -193,9 +196,7 @@ class FreedSlots(Calls):
             self.assertTrue(routine)  # only such a poll ends the turn of the dead worker
 
 
-class Pooled(Calls):
-    """All clients share one session."""
-
+class BehindPooler(Calls):
     pooler_settings = ""
 
     def server(self):
@@ -218,23 +219,50 @@ class Pooled(Calls):
         self.eventually(Path(self.folder, ".s.PGSQL.6432").exists)
         return self.folder, 6432
 
-    def test_each_outcome_finds_the_next_task(self):
+    def ask_pooler(self, sql):
+        with closing(psycopg.connect(URL, host=self.folder, port=6432)) as pooled:
+            return pooled.execute(sql).fetchall()
+
+
+class SessionPooled(BehindPooler):
+    pooler_settings = "pool_mode = session\ndefault_pool_size = 20"
+
+    def test_a_notification_wakes_the_worker(self):  # L35
         self.without_timers()
-        for self.driver in "psycopg", "psycopg2":
+        with self.working(bool):
+            self.await_idle()
+            self.enqueue("bool")
+            self.succeed()
+
+
+class Pooled(BehindPooler):
+    """All clients share one session."""
+
+    @contextmanager
+    def checking_warnings(self):
+        with self.assertLogs("pgqueue", "WARNING") as logs:
+            self.warnings = logs.output
+            yield
+        self.assertEqual(["through a transaction pooler" in line for line in logs.output], [True, True])
+
+    def test_each_outcome_finds_the_next_task(self):  # L31
+        self.without_timers()
+        for self.workers, self.driver in enumerate(("psycopg", "psycopg2"), 1):
             self.namespace += "x"
             for _ in range(10):
-                self.enqueue("listening", sequence_key="a")
-            with self.working(self.listening):
+                self.enqueue("warned", sequence_key="a")
+            with self.working(self.warned):
                 self.succeed(10)
                 self.assertEqual(self.leases(), 1)
+                self.assertEqual(self.leases("poll_state = 'waiting'"), 0)
+        self.assertEqual(self.ask_pooler("select pg_listening_channels()"), [])
         self.check_statements()
 
-    def listening(self, _):
-        self.await_idle()
+    def warned(self, _):
+        self.eventually(lambda: len(self.warnings) >= self.workers)
 
     def check_statements(self):
-        with closing(psycopg.connect(URL, host=self.folder, port=6432)) as pooled:
-            self.assertEqual(pooled.execute("select name from pg_prepared_statements").fetchall(), [])
+        self.assertEqual(self.ask_pooler("select name from pg_prepared_statements"), [])
 
 
 @long

@@ -1,6 +1,8 @@
 """Tests that a worker starts only on a schema that it can use."""
 
+import re
 from contextlib import closing
+from unittest.mock import patch
 from uuid import uuid4
 
 from psycopg.conninfo import make_conninfo
@@ -8,6 +10,8 @@ from psycopg.conninfo import make_conninfo
 import worker as pgqueue
 from fixtures import URL, Queue
 from worker.schema import MigrationError, migrate, newest_version
+from worker.schema.plan import plan
+from worker.schema.session import Session
 
 OWN = newest_version()
 
@@ -54,3 +58,13 @@ class SchemaVersion(Queue):
         self.pretend(OWN, OWN)
         self.db.execute("drop function pgqueue.oldest_client_version")  # only a newer schema is asked for it
         self.drain("psycopg")
+
+    def test_no_message_mixes_set_with_other_statements(self):
+        with patch.object(Session, "query", autospec=True, side_effect=Session.query) as query:
+            migrate(self.connect, print)
+            self.db.execute("drop function pgqueue.list_settled")
+            migrate(self.connect, lambda _: None)
+        for sql in plan(OWN - 1)[0], *(call.args[1] for call in query.call_args_list):
+            statements = re.sub(r"(?s)(\$\w*\$).*?\1|'[^']*'|--[^\n]*", " ", sql).split(";")
+            kinds = {words[0] in ("set", "reset") for statement in statements if (words := statement.lower().split())}
+            self.assertEqual(len(kinds), 1, sql[:300])

@@ -5,12 +5,13 @@ import json
 import pickle
 import random
 import unittest
+from collections import OrderedDict
 from decimal import Decimal
 from http import HTTPStatus
 
 from worker import InvalidArgumentError
 from worker.arguments import as_json
-from worker.values import dumps, loads
+from worker.values import dumps, find_loss, loads, plain_json
 
 
 class Values(unittest.TestCase):
@@ -37,3 +38,25 @@ class Values(unittest.TestCase):
         for value in circle, {(1,): 1}, b"", Decimal("NaN"), Decimal("1e131072"), Decimal("1e-16384"), float("inf"):
             with self.subTest(value), self.assertRaises(InvalidArgumentError):
                 as_json("value", value)
+
+    def test_plain_data_is_encoded_like_any_other(self):
+        def value(depth):
+            if not depth or rng.random() < 0.3:
+                return rng.choice(scalars)
+            items = [value(depth - 1) for _ in range(rng.randrange(3))]
+            kind = rng.choice([list, tuple, dict, dict, OrderedDict])
+            return kind(items if kind in (list, tuple) else ((rng.choice([1, "1", "é"]), item) for item in items))
+
+        scalars = ['é"\\', None, True, -1, 2**64, 10**5000, 0.1, 9e15, 1e16, -1e16, loads("0." + "1" * 30), Decimal(1)]
+        rng = random.Random(1)
+        plain = [(data, text) for data in (value(3) for _ in range(2000)) if (text := plain_json(data))]
+        self.assertGreater(len(plain), 500)
+        for data, text in plain:
+            self.assertEqual((dumps(data), dumps(data, exponents=True), find_loss(data)), (text, text, None))
+
+    def test_text_that_cannot_be_stored(self):
+        for text in "\0", "\\\0", "\\\\\0", "\\u0000\0", "é\ud800":
+            for value in text, {text: 1}, [text, Decimal(1)]:
+                self.assertRaisesRegex(InvalidArgumentError, "NUL or a lone surrogate", as_json, "value", value)
+        for text in "\\u0000", "\\\\u0000", "é\U0001f600":
+            self.assertEqual(json.loads(as_json("value", text)), text)

@@ -10,11 +10,9 @@ from uuid import UUID
 
 from .errors import InvalidArgumentError, InvalidWindowError
 from .times import interval, to_seconds
-from .values import Encoded, dumps, find_loss
+from .values import Encoded, dumps, find_loss, plain_json
 
 MAX_VALUE = 1 << 20  # bytes of JSON
-NOT_TEXT = re.compile(r"[\x00\ud800-\udfff]")
-NOT_JSON = re.compile(r"(?<!\\)(?:\\\\)*\\u0000|[\ud800-\udfff]")
 CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
@@ -35,14 +33,32 @@ def invalid(name: str, value: object, expected: str) -> InvalidArgumentError:
 
 
 def as_json(name: str, value: object, exponents: bool = False) -> str:
+    if text := plain_json(value):
+        return storable(name, text)
     try:
         text = dumps(value, exponents)
     except (TypeError, ValueError, RecursionError) as error:
         raise InvalidArgumentError(f"{name} cannot be encoded as JSON: {error}") from error
-    if NOT_JSON.search(text):
-        raise InvalidArgumentError(f"{name} contains NUL or a lone surrogate, which PostgreSQL cannot store")
+    storable(name, text)
     check_kept(name, value)
     return text
+
+
+def storable(name: str, text: str) -> str:
+    """Checks JSON text, in which an escaped backslash can precede u0000. A regular expression would be far slower."""
+    has_nul = "\\" in text and "\\u0000" in text and "\\u0000" in text.replace("\\\\", "")
+    if has_nul or has_surrogate(text):
+        raise InvalidArgumentError(f"{name} contains NUL or a lone surrogate, which PostgreSQL cannot store")
+    return text
+
+
+def has_surrogate(text: str) -> bool:
+    try:
+        if not text.isascii():
+            text.encode()
+    except UnicodeEncodeError:
+        return True
+    return False
 
 
 def as_value(name: str, value: object) -> str:
@@ -64,7 +80,7 @@ def as_sent_json(name: str, value: object) -> str:
 
 
 def as_text(name: str, value: object) -> str:
-    if not isinstance(value, str) or NOT_TEXT.search(value):
+    if not isinstance(value, str) or "\0" in value or has_surrogate(value):
         raise invalid(name, value, "a string without NUL or lone surrogates")
     return str.__str__(value)  # for a member of an enum, str() would return its name
 
@@ -149,10 +165,18 @@ TYPES = {
 
 def encode(args: Mapping[str, object]) -> dict[str, object]:
     """Leaves out the arguments that are None or OMITTED."""
-    given = {name: value for name, value in args.items() if value is not None and value is not OMITTED}
-    return {name: ENCODERS[TYPES.get(name, "text")](name, value) for name, value in given.items()}
+    return {
+        name: ENCODERS[TYPES.get(name, "text")](name, value)
+        for name, value in args.items()
+        if value is not None and value is not OMITTED
+    }
 
 
-def as_object(args: Mapping[str, object]) -> dict[str, object]:
+def as_members(args: Mapping[str, object]) -> list[str]:
     """Returns arguments as the members of a JSON object."""
-    return {name: Encoded(value) if TYPES.get(name) == "jsonb" else value for name, value in encode(args).items()}
+    items = encode(args).items()
+    return [f'"{name}": {value if TYPES.get(name) == "jsonb" else dumps(value)}' for name, value in items]
+
+
+def as_object(members: list[str]) -> Encoded:
+    return Encoded(f"{{{', '.join(members)}}}")

@@ -9,6 +9,7 @@ from typing import Any
 from .arguments import invalid
 from .backoff import Backoff
 from .drivers import DriverName, env_driver, load
+from .tls import enforce_tls
 
 # libpq's parameters, which override the URL's. A function is called for each connection, and can return a new password.
 ConnectParams = Mapping[str, object] | Callable[[], Mapping[str, object]]
@@ -47,6 +48,7 @@ class Connector:
         params = parse(self._url, self._driver)
         overrides = self._params() if callable(self._params) else self._params
         params |= {name: str(value) for name, value in overrides.items() if value is not None}
+        enforce_tls(params)
         params["target_session_attrs"] = "read-write"
         params.setdefault("client_encoding", "UTF8")  # in another, a claim fails on a character that it lacks
         hosts, ports = params.get("host", "").split(","), params.get("port", "").split(",")

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import KW_ONLY, dataclass
 from typing import Literal
 
-from .arguments import as_object, as_text, invalid
+from .arguments import as_members, as_object, as_text, invalid
 from .key_checks import KeyChecks
 from .request import Request, as_item
 from .session import Operation, awaitable, blocking, call
@@ -110,10 +110,10 @@ def _declare_schedules(
     return logged(warnings)
 
 
-def as_schedule(schedule: Schedule, checks: KeyChecks | None = None) -> dict[str, object]:
+def as_schedule(schedule: Schedule, checks: KeyChecks | None = None) -> str:
     if not isinstance(schedule, Schedule):
         raise invalid("an item of schedules", schedule, "a Schedule")
-    return as_object({**vars(schedule), "task": as_item(schedule.task, checks)})
+    return as_object(as_members({**vars(schedule), "task": as_item(schedule.task, checks)}))
 
 
 def ignored(

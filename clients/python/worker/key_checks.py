@@ -26,11 +26,11 @@ class KeyChecks:
                     raise InvalidKeyError(f"task type {args['task_name']!r}: {problem}")
                 warn_once(args["task_name"], f"{problem} (strict_keys makes this an error)")
 
-    def receipts(self, rows: Iterable[Mapping[str, Any]]) -> None:
+    def receipts(self, receipts: Iterable[Any]) -> None:
         note_enqueue()
         if (caller := self._caller) and any(
-            row["task_id"] == caller.id and row["disposition"] == "REUSED" and row["duplicate_match"] != "WINDOW"
-            for row in rows
+            receipt.task_id == caller.id and receipt.disposition == "REUSED" and receipt.duplicate_match != "WINDOW"
+            for receipt in receipts
         ):
             warn_once(
                 caller.name,

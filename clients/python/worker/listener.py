@@ -11,18 +11,24 @@ from time import monotonic
 from .backoff import jittered
 from .connection import Connection
 from .database import Database
+from .delivery import Delivery
 from .drivers import Notifications
 from .heartbeats import Heartbeats
 from .lease import Lease
 
 log = logging.getLogger("pgqueue")
-SESSION = """select pg_backend_pid() as pid,
-    current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') as muted"""
+MUTED = "select current_setting('pgqueue.notify', true) = any ('{off,false,no,0}') as muted"
+
+
+class ListenFailed(Exception):
+    """The first LISTEN on a connection has failed, although the server had just answered."""
 
 
 class Listener:
     def __init__(self, db: Database, heartbeats: Heartbeats, wake: Event, done: Event) -> None:
         self._db, self._heartbeats, self._wake, self._done = db, heartbeats, wake, done
+        self._delivery = Delivery(db)
+        self._may_listen = False  # otherwise the connection only carries the heartbeats
         self._lease: Lease | None = None  # the newest
         self._subscribed: Lease | None = None
         self._reconnect = Event()  # ends the pause after a failure
@@ -58,6 +64,9 @@ class Listener:
             try:
                 self._reconnect.clear()
                 self._connect_and_serve()
+            except ListenFailed as failure:
+                log.debug("listen: %s", failure.__cause__)  # Delivery warns if it keeps failing
+                self._reconnect.wait(jittered(1))
             except Exception as error:
                 if not self._done.is_set():
                     log.warning("listen: %s", error)
@@ -66,6 +75,7 @@ class Listener:
     def _connect_and_serve(self) -> None:
         ringing, bell = socket.socketpair()
         with ringing, bell, closing(self._db.pool.connect()) as connection:
+            self._may_listen = self._delivery.may_listen(connection)
             bell.setblocking(False)
             self._bell = bell
             self._heartbeats.use(connection)
@@ -109,15 +119,28 @@ class Listener:
             self._done.wait(jittered(self._db.retry_pause))
 
     def _subscribe(self, connection: Connection, lease: Lease) -> None:
+        if self._may_listen:
+            self._listen(connection, lease)
+        else:
+            connection.query("select 1", [], self._db.timeout)
+        self._subscribed, lease.listening = lease, self._may_listen
+        self._reconnect.clear()
+        self._wake.set()  # for notifications missed until now
+
+    def _listen(self, connection: Connection, lease: Lease) -> None:
         shared = self._db.config.namespace.replace('"', '""')
         sql = f'listen "pgqueue:{shared}"; listen "pgqueue:{lease.id}"; '
         if self._subscribed and self._subscribed is not lease:
             sql += f'unlisten "pgqueue:{self._subscribed.id}"; '
-        [session] = connection.query(sql + SESSION, [], self._db.timeout)
-        self._db.direct = session.pid == connection.raw.info.backend_pid  # a pooler makes up its own ID
-        self._subscribed, self._muted, lease.listening = lease, bool(session.muted), True
-        self._reconnect.clear()
-        self._wake.set()  # for notifications missed until now
+        try:
+            [session] = connection.query(sql + MUTED, [], self._db.timeout)
+        except self._db.driver.errors as error:
+            if self._subscribed or connection.interrupted:
+                raise
+            self._delivery.listen_failed(error)
+            raise ListenFailed from error
+        self._delivery.listen_succeeded()
+        self._muted = bool(session.muted)
 
     def _deliver(self, notifications: Notifications, idle: bool = False) -> None:
         lease, queues = self._subscribed, self._db.config.queues

@@ -1,9 +1,9 @@
 """Enqueues tasks and sends signals in the caller's transaction."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from datetime import datetime
-from typing import Any, Literal
+from typing import Any, Literal, cast
 from uuid import UUID
 
 from .arguments import OMITTED, as_step_name, as_text
@@ -15,8 +15,6 @@ from .notices import relay_once
 from .request import Request, as_items
 from .session import Operation, awaitable, blocking, call
 from .times import Duration, from_json
-
-RECEIPTS = "coalesce(json_agg(r order by r.ordinal), '[]')"
 
 
 @dataclass(frozen=True)
@@ -33,6 +31,15 @@ class Receipt:
     run_after: datetime | None
     attempt: int | None
     created_at: datetime | None
+
+
+Answer = Receipt | QueueError
+FIELDS = [field.name for field in fields(Receipt)]
+# An array for each field costs both sides far less than an object for each item. Only the items with an error or a
+# warning also come as objects.
+RECEIPTS = f"""json_build_array(
+    json_agg(r) filter (where r.error_code is not null or r.error_detail is not null),
+    array_agg(r.ordinal), {", ".join(f"array_agg(r.{name})" for name in FIELDS)})"""
 
 
 @dataclass(frozen=True)
@@ -91,11 +98,11 @@ def _enqueue(
     as_text("task_name", task_name)
     query, checks = call(db, "try_enqueue_unique" if unique else "try_enqueue", args), KeyChecks(strict_keys)
     checks.request(args)
-    row = yield query
-    checks.receipts([row])
-    if row["error_code"]:
-        raise rejection(row)
-    return receipt(row)
+    if isinstance(answer := answer_of((yield query)), QueueError):
+        checks.receipts([])
+        raise answer
+    checks.receipts([answer])
+    return answer
 
 
 def _enqueue_many(
@@ -113,9 +120,9 @@ def _enqueue_many(
     """
     checks = KeyChecks(strict_keys)
     args = {"items": as_items(requests, checks), "group_id": group_id, "wait": wait, "namespace": namespace}
-    rows = yield call(db, "enqueue_many", args, RECEIPTS)
-    checks.receipts(rows)
-    return [receipt(row) for row in rows]
+    receipts = cast(list[Receipt], answers_of((yield call(db, "enqueue_many", args, RECEIPTS))))
+    checks.receipts(receipts)
+    return receipts
 
 
 def _try_enqueue_many(
@@ -130,21 +137,32 @@ def _try_enqueue_many(
     """Like enqueue_many, but returns the error of a request that the database rejects, and enqueues the others."""
     checks = KeyChecks(strict_keys)
     args = {"items": as_items(requests, checks), "group_id": group_id, "wait": wait, "namespace": namespace}
-    rows = yield call(db, "enqueue_many", {**args, "continue_on_conflict": True}, RECEIPTS)
-    checks.receipts(rows)
-    return [rejection(row) if row["error_code"] else receipt(row) for row in rows]
+    answers = answers_of((yield call(db, "enqueue_many", {**args, "continue_on_conflict": True}, RECEIPTS)))
+    checks.receipts(answer for answer in answers if isinstance(answer, Receipt))
+    return answers
 
 
-def rejection(row: dict[str, Any]) -> QueueError:
-    return BY_CODE.get(row["error_code"], QueueError)(row["error_message"], row["error_code"], row["error_detail"])
-
-
-def receipt(row: dict[str, Any]) -> Receipt:
-    if warning := (row.get("error_detail") or {}).get("warning"):
+def answer_of(row: dict[str, Any], prefix: str = "") -> Answer:
+    if code := row["error_code"]:
+        return BY_CODE.get(code, QueueError)(prefix + row["error_message"], code, row["error_detail"])
+    if warning := (row["error_detail"] or {}).get("warning"):
         relay_once(warning)
-    for name in "run_after", "created_at":
-        row[name] = None if row[name] is None else from_json(row[name])
-    return Receipt(**{field.name: row[field.name] for field in fields(Receipt)})
+    return receipt([row[name] for name in FIELDS])
+
+
+def answers_of(result: list[Any], numbered: bool = False) -> list[Answer]:
+    """Reads the result of RECEIPTS. With numbered, the message of a rejection begins with the item's position."""
+    rows, ordinals, *columns = (column or () for column in result)
+    answers: dict[int, Answer] = dict(zip(ordinals, map(receipt, zip(*columns, strict=True)), strict=True))
+    for row in rows:
+        answers[row["ordinal"]] = answer_of(row, f"item {row['ordinal']}: " if numbered else "")
+    return [answers[ordinal] for ordinal in sorted(answers)]
+
+
+def receipt(values: Sequence[Any]) -> Receipt:
+    task_id, disposition, match, drift, queue, status, priority, run_after, attempt, created_at = values
+    run_after, created_at = run_after and from_json(run_after), created_at and from_json(created_at)
+    return Receipt(task_id, disposition, match, drift, queue, status, priority, run_after, attempt, created_at)
 
 
 def _send_signal(

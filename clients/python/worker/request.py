@@ -1,14 +1,17 @@
 """A task to enqueue later: in a batch, as a child or on a schedule."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
-from typing import Literal
+from typing import Literal, TypeVar
 
-from .arguments import OMITTED, as_object, as_text, invalid
+from .arguments import OMITTED, as_members, as_object, as_text, invalid
 from .errors import QueueError
 from .key_checks import KeyChecks
 from .times import Duration
+from .values import Encoded
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -47,22 +50,26 @@ class Request:
     needs_success: bool | None = None  # False starts the task whatever their outcome
 
 
-def as_item(request: Request, checks: KeyChecks | None = None) -> dict[str, object]:
+def as_item(request: Request, checks: KeyChecks | None = None) -> Encoded:
     if not isinstance(request, Request):
         raise invalid("the request", request, "a Request")
     as_text("task_name", request.task_name)
     args = vars(request)
-    item = as_object(args)
+    item = as_object(as_members(args))
     if checks:
         checks.request(args)
     return item
 
 
-def as_items(requests: Iterable[Request], checks: KeyChecks | None = None) -> list[dict[str, object]]:
+def as_items(requests: Iterable[Request], checks: KeyChecks | None = None) -> list[Encoded]:
+    return encode_each(lambda request: as_item(request, checks), requests)
+
+
+def encode_each(encode: Callable[[T], Encoded], requests: Iterable[T]) -> list[Encoded]:
     items = []
     for ordinal, request in enumerate(requests, 1):
         try:
-            items.append(as_item(request, checks))
+            items.append(encode(request))
         except QueueError as error:
             raise type(error)(f"item {ordinal}: {error}", detail={"ordinal": ordinal}) from error
     return items

@@ -3,40 +3,23 @@
 import asyncio
 import logging
 import math
-from collections.abc import Iterator
-from contextlib import contextmanager
-from time import monotonic, sleep
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, suppress
 from typing import Any
 from uuid import UUID
 
 from .arguments import as_interval, as_uuid
+from .caller import callers_namespace
 from .drivers import IDLE
 from .envelope import readable_result
 from .errors import InvalidStateError, ResultTimeout, UnknownTaskError, Unsuccessful, is_transient
 from .session import Query, call, fetch, fetch_async, is_async
+from .shared_polls import Group, Turns, Wait, sharing_turns
 from .times import Duration, to_seconds
 
 log = logging.getLogger("pgqueue")
-FIRST_PAUSE, LONGEST_PAUSE = 0.01, 0.5
-
-
-class Outage:
-    """A pool replaces a lost connection, so the wait goes on. One that has never connected may be misconfigured."""
-
-    connected = False
-    error: Exception | None = None  # of the last poll
-
-    @contextmanager
-    def outlasted(self) -> Iterator[None]:
-        try:
-            yield
-            self.error = None
-        except Exception as error:
-            if not (self.connected and is_transient(getattr(error, "orig", error))):  # SQLAlchemy wraps the driver's
-                raise
-            if self.error is None:
-                log.warning("await_result: retrying: %s", error)
-            self.error = error
+SETTLED = "json_build_array((current_user, session_user, current_database())::text, coalesce(json_agg(r), '[]'))"
 
 
 def await_result(
@@ -45,46 +28,82 @@ def await_result(
     """Returns the task's result, or raises Unsuccessful, ResultTimeout or UnknownTaskError.
 
     db is a connection or session outside a transaction, or a pool or engine, which lends a connection for each poll.
+    The waits on one pool or engine share their polls.
     """
-    query, outage = settled(db, task_id, namespace), Outage()
-    for pause in pauses(timeout):
-        sleep(pause)
-        if row := poll(outage, *query):
-            return result_of(row)
-    raise ResultTimeout(f"task {task_id} has not finished") from outage.error
+    woken = threading.Event()
+    wait = new_wait(task_id, timeout, woken.set)
+    with closing(turns(wait, db, namespace)) as its_turns:
+        for group, pause in its_turns:
+            if pause:
+                woken.wait(pause)
+                woken.clear()
+            else:
+                with group.polling(wait) as (task_ids, rows):
+                    rows += poll(group, *settled(group, task_ids))
+    return result_of(wait)
 
 
 async def await_result_async(
     db: object, task_id: str | UUID, *, timeout: Duration | None = None, namespace: str | None = None
 ) -> Any:
     """Like await_result, for asyncpg, async psycopg and async SQLAlchemy."""
-    query, outage = settled(db, task_id, namespace), Outage()
-    for pause in pauses(timeout):
-        await asyncio.sleep(pause)
-        if row := await poll_async(outage, *query):
-            return result_of(row)
-    raise ResultTimeout(f"task {task_id} has not finished") from outage.error
+
+    def wake() -> None:
+        with suppress(RuntimeError):  # the loop was closed before its tasks had ended
+            woken.set()
+
+    loop, woken = asyncio.get_running_loop(), asyncio.Event()
+    wait = new_wait(task_id, timeout, wake)
+    with closing(turns(wait, db, namespace, loop)) as its_turns:
+        for group, pause in its_turns:
+            if pause:
+                timer = loop.call_later(pause, wake)
+                try:
+                    await woken.wait()
+                finally:
+                    timer.cancel()
+                woken.clear()
+            else:
+                with group.polling(wait) as (task_ids, rows):
+                    rows += await poll_async(group, *settled(group, task_ids))
+    return result_of(wait)
 
 
-def settled(db: object, task_id: str | UUID, namespace: str | None) -> Query:
-    args = {"task_ids": [as_uuid("task_id", task_id)], "namespace": namespace}
-    return call(
-        getattr(db, "connection", db) if hasattr(db, "fetchone") else db, "list_settled", args, "jsonb_agg(r) -> 0"
-    )
-
-
-def pauses(timeout: Duration | None) -> Iterator[float]:
-    deadline, pause = math.inf, FIRST_PAUSE
+def new_wait(task_id: str | UUID, timeout: Duration | None, wake: Callable[[], object]) -> Wait:
     if timeout is not None:
         as_interval("timeout", timeout)
-        deadline = monotonic() + to_seconds(timeout)
-    yield 0
-    while (left := deadline - monotonic()) > 0:
-        yield min(pause, left)
-        pause = min(1.3 * pause, LONGEST_PAUSE)
+    return Wait(as_uuid("task_id", task_id), math.inf if timeout is None else to_seconds(timeout), wake)
 
 
-def result_of(row: dict[str, Any]) -> Any:
+def turns(wait: Wait, db: Any, namespace: str | None, loop: object = None) -> Turns:
+    """A connection belongs to one caller, and Django's stands for another in each thread. So only pools are shared."""
+    namespace = callers_namespace() if namespace is None else namespace
+    if lender(db):
+        return sharing_turns(wait, Group(db, namespace), loop)
+    return Group(db.connection if hasattr(db, "fetchone") else db, namespace).turns(wait)
+
+
+def settled(group: Group, task_ids: list[str]) -> Query:
+    return call(group.db, "list_settled", {"task_ids": task_ids, "namespace": group.namespace}, SETTLED)
+
+
+@contextmanager
+def outlasting(group: Group) -> Iterator[None]:
+    """A pool replaces a lost connection, so the wait goes on. One that has never connected may be misconfigured."""
+    try:
+        yield
+        group.outage = None
+    except Exception as error:
+        if not (group.connected and is_transient(getattr(error, "orig", error))):  # SQLAlchemy wraps the driver's
+            raise
+        if group.outage is None:
+            log.warning("await_result: retrying: %s", error)
+        group.outage = error
+
+
+def result_of(wait: Wait) -> Any:
+    if not (row := wait.row):
+        raise ResultTimeout(f"task {wait.task_id} has not finished") from wait.outage
     task_id, status = row["task_id"], row["status"]
     if status is None:
         raise UnknownTaskError(
@@ -96,25 +115,25 @@ def result_of(row: dict[str, Any]) -> Any:
     return readable_result(task_id, row["result"])
 
 
-def poll(outage: Outage, db: Any, *query: Any) -> Any:
+def poll(group: Group, db: Any, *query: Any) -> Any:
     if is_async(db) or not (borrow := lender(db)):
-        return read(db, *query)
-    row = None
-    with outage.outlasted(), borrow() as connection:
-        outage.connected = True
-        row = read(connection, *query)
-    return row
+        return read(db, *query)[1]
+    rows = []
+    with outlasting(group), borrow() as connection:
+        group.connected = True
+        group.identity, rows = read(connection, *query)
+    return rows
 
 
-async def poll_async(outage: Outage, db: Any, *query: Any) -> Any:
+async def poll_async(group: Group, db: Any, *query: Any) -> Any:
     if not (borrow := lender(db)):
-        return await read_async(db, *query)
-    row = None
-    with outage.outlasted():
+        return (await read_async(db, *query))[1]
+    rows = []
+    with outlasting(group):
         async with borrow() as connection:
-            outage.connected = True
-            row = await read_async(connection, *query)
-    return row
+            group.connected = True
+            group.identity, rows = await read_async(connection, *query)
+    return rows
 
 
 def read(db: Any, *query: Any) -> Any:

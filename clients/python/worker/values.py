@@ -3,7 +3,7 @@
 import inspect
 import json
 import math
-from collections.abc import AsyncIterator, Collection, Iterator
+from collections.abc import AsyncIterator, Collection, Iterable, Iterator
 from dataclasses import is_dataclass
 from datetime import date
 from decimal import Decimal
@@ -24,6 +24,7 @@ def refuse(value: object) -> NoReturn:
 
 
 encode_scalar = json.JSONEncoder(allow_nan=False, ensure_ascii=False, default=refuse).encode
+encode_plain = json.JSONEncoder(check_circular=False, ensure_ascii=False).encode
 
 
 class ExactFloat(float):
@@ -38,6 +39,8 @@ class ExactFloat(float):
 
 class Encoded(str):
     """JSON text, which dumps() includes as it is."""
+
+    __slots__ = ()
 
 
 def parse_float(text: str) -> float:
@@ -57,6 +60,38 @@ DECODER = json.JSONDecoder(parse_float=parse_float, parse_int=parse_int)
 
 def loads(text: str | None) -> Any:
     return None if text is None else DECODER.decode(text)
+
+
+def plain_json(value: object) -> str | None:
+    """Returns what dumps() would, several times faster, or None if the value needs dumps() and find_loss()."""
+    try:
+        return encode_plain(value) if are_plain((value,)) else None
+    except RecursionError:
+        return None
+
+
+def are_plain(values: Iterable[Any]) -> bool:
+    """Whether they have only JSON's own types, without subclasses, and no key or number that needs care."""
+    for value in values:
+        kind = type(value)
+        if kind is str:
+            continue
+        if kind is dict:
+            for key in value:
+                if type(key) is not str:
+                    return False
+            plain = are_plain(value.values())
+        elif kind is int:
+            plain = value.bit_length() <= 64
+        elif kind is float:
+            plain = -1e16 < value < 1e16
+        elif kind is list or kind is tuple:
+            plain = are_plain(value)
+        else:
+            plain = value is None or kind is bool
+        if not plain:
+            return False
+    return True
 
 
 def dumps(value: object, exponents: bool = False, parents: tuple[int, ...] = ()) -> str:

@@ -24,7 +24,7 @@ from .compat import (
 from .lookup import find_defined_task
 from .options import Options
 from .producer import Enqueued, Producer
-from .request import Call
+from .request import Call, Policy
 from .results import read_tasks, to_result
 
 # The database and namespace of every backend that this process has had. override_settings can end before a flush.
@@ -75,7 +75,8 @@ class PgqueueBackend(BaseBackend):
     def _prepare(self, task: Task, arguments: list[Arguments]) -> list[Call]:
         self.validate_task(task)
         find_defined_task(task.module_path)  # or no worker could run it
-        return [Call(self.config, task, args, kwargs) for args, kwargs in arguments]
+        policy = Policy(self.config, task)
+        return [Call(policy, args, kwargs) for args, kwargs in arguments]
 
     def _announce(self, task: Task, enqueued: Enqueued) -> TaskResult:
         stored, created = enqueued

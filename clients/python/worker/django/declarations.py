@@ -6,12 +6,13 @@ from django.db import transaction
 
 from ..declarations import Schedule, declare_schedules, ignored, logged
 from ..errors import InvalidArgumentError, InvalidStateError
+from ..request import Request
 from ..session import blocking, fetch
 from ..times import interval
 from .keys import signature
 from .lookup import find_task
 from .options import Options
-from .request import Call
+from .request import Call, Policy
 from .zones import project_zone
 
 LIMIT = """select 'null' as result
@@ -26,7 +27,7 @@ def to_schedule(options: Options, name: str, entry: dict[str, Any]) -> Schedule:
     follows_clock = cron and not cron.strip().lower().startswith(("@every", "cron_tz=", "tz="))
     return Schedule(
         name,
-        Call(options, task, args, kwargs).request,
+        Request(**Call(Policy(options, task), args, kwargs).fields()),
         cron=cron,
         zone=entry.get("time_zone") or (project_zone() if follows_clock else None),
         every=entry.get("every"),

@@ -3,7 +3,8 @@
 import hashlib
 import inspect
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import lru_cache
 from string import Formatter
 from typing import Any
 
@@ -12,6 +13,7 @@ from ..errors import InvalidKeyError
 from .compat import InvalidTask, Task, normalize_json
 
 MAX_KEY_BYTES = 512
+encode_key = json.JSONEncoder(sort_keys=True).encode
 
 
 class Template:
@@ -41,8 +43,13 @@ class Template:
 
 def signature(task: Task, follow_wrapped: bool = True) -> inspect.Signature:
     """The signature of the task's enqueue()."""
-    parameters = inspect.signature(task.func, follow_wrapped=follow_wrapped).parameters.values()
-    return inspect.Signature([p for p in parameters if not (task.takes_context and p.name == "context")])
+    return signature_of(task.func, task.takes_context, follow_wrapped)
+
+
+@lru_cache(maxsize=4096)
+def signature_of(function: Callable[..., object], takes_context: bool, follow_wrapped: bool) -> inspect.Signature:
+    parameters = inspect.signature(function, follow_wrapped=follow_wrapped).parameters.values()
+    return inspect.Signature([p for p in parameters if not (takes_context and p.name == "context")])
 
 
 def check_names(task: Task, names: Iterable[str]) -> None:
@@ -56,9 +63,14 @@ def choose(task: Task, names: Sequence[str], args: Sequence[object], kwargs: Map
     if not names:
         return {}
     bound = signature(task).bind(*args, **kwargs)
-    bound.apply_defaults()
-    check_names(task, set(names) - bound.arguments.keys())
-    return dict(json.loads(json.dumps({name: normalize_json(bound.arguments[name]) for name in names})))
+    if missing := [name for name in names if name not in bound.arguments]:
+        check_names(task, missing)
+        bound.apply_defaults()
+    return {name: as_plain(bound.arguments[name]) for name in names}
+
+
+def as_plain(value: object) -> object:
+    return value if type(value) in (str, int) else json.loads(json.dumps(normalize_json(value)))
 
 
 def check_present(task: Task, key: Mapping[str, object], args: Sequence[object], kwargs: Mapping[str, object]) -> None:
@@ -78,5 +90,5 @@ def check_present(task: Task, key: Mapping[str, object], args: Sequence[object],
 
 def active_key(values: Mapping[str, object]) -> str:
     """Pending tasks have these keys, so their form must never change."""
-    text = json.dumps(values, sort_keys=True)
+    text = encode_key(values)
     return text if len(text) <= MAX_KEY_BYTES else hashlib.sha256(text.encode()).hexdigest()

@@ -13,8 +13,8 @@ from .options import Options
 from .request import Call
 from .results import TIMES, Stored, read_details
 
-BEGIN = """begin isolation level read committed read only;
-    set local lock_timeout = '100ms'; set local statement_timeout = '2s'"""
+BEGIN = "begin isolation level read committed read only"
+TIMEOUTS = "set local lock_timeout = '100ms'; set local statement_timeout = '2s'"
 HOLDER = f"""select (select to_jsonb(r)::text from (
     select t.task_id as id, t.queue, t.status, t.priority, {TIMES}
     from pgqueue.pending_holder(%s::text, %s::text, %s::text) t where t.task_id = %s::uuid) r) as result"""
@@ -41,6 +41,7 @@ def fresh_read(options: Options, races: Sequence[tuple[Call, RaceError]]) -> lis
             db.cursor() as cursor,
         ):
             cursor.execute(BEGIN)
+            cursor.execute(TIMEOUTS)  # some poolers refuse a message that has both SET and other statements
             holders = [read_holder(db, options, call, race) for call, race in races]
             details = read_details(db, options.namespace, [holder.id for holder in holders])
             cursor.execute("rollback")
@@ -51,7 +52,7 @@ def fresh_read(options: Options, races: Sequence[tuple[Call, RaceError]]) -> lis
 
 
 def read_holder(db: Any, options: Options, call: Call, race: RaceError) -> Stored:
-    name = call.request.task_name
+    name = call.policy.name
     if row := fetch(db, HOLDER, (name, race.detail["fresh_read_key"], options.namespace, race.detail["holder_id"])):
         return Stored(name=name, payload=call.payload, **row)
     raise explain(options, race, "That task no longer holds the key.") from race

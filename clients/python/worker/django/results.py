@@ -70,7 +70,7 @@ def to_result(stored: Stored, alias: str, task: Task | None = None) -> TaskResul
     starts = [to_time(started_at) for _, started_at in runs.values()] or [None]
     run_after = None if stored.run_after == stored.created_at else to_time(stored.run_after)
     return new_result(
-        task=copy_task(task, backend=alias, queue_name=stored.queue, priority=stored.priority, run_after=run_after),
+        task=as_stored(task, alias, stored.queue, stored.priority, run_after),
         id=stored.id,
         status="FAILED" if stored.status in ("LOST", "DISCARDED") else stored.status,
         enqueued_at=to_time(stored.created_at),
@@ -89,15 +89,19 @@ def to_result(stored: Stored, alias: str, task: Task | None = None) -> TaskResul
 def read_payload(payload: Any, alias: str) -> tuple[str, list[Any], dict[str, Any]]:
     """Every key is optional, for schedules and other producers."""
     if payload is None or isinstance(payload, dict):
-        match {"backend": alias, "args": [], "kwargs": {}} | (payload or {}):
-            case {"backend": str(backend), "args": list(args), "kwargs": dict(kwargs), **others} if not others:
-                same_kind = settings.TASKS.get(backend, {}).get("BACKEND") == settings.TASKS[alias]["BACKEND"]
-                return backend if same_kind else alias, args, kwargs
+        backend, args, kwargs, *others = ({"backend": alias, "args": [], "kwargs": {}} | (payload or {})).values()
+        if isinstance(backend, str) and isinstance(args, list) and isinstance(kwargs, dict) and not others:
+            if backend != alias and settings.TASKS.get(backend, {}).get("BACKEND") != settings.TASKS[alias]["BACKEND"]:
+                backend = alias
+            return backend, args, kwargs
     raise InvalidTask('The payload of a Django task must have the form {"args": [...], "kwargs": {...}}.')
 
 
-def copy_task(task: Task, **changes: object) -> Task:
+def as_stored(task: Task, backend: str, queue: str, priority: int, run_after: datetime | None) -> Task:
     """Task.using() cannot clear run_after, and would reject a task that an operator has moved to an unlisted queue."""
+    if (task.backend, task.queue_name, task.priority, task.run_after) == (backend, queue, priority, run_after):
+        return task
+    changes = {"backend": backend, "queue_name": queue, "priority": priority, "run_after": run_after}
     copy = object.__new__(type(task))
     for name in (f.name for f in fields(task)):
         object.__setattr__(copy, name, changes.get(name, getattr(task, name)))

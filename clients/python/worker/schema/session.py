@@ -58,7 +58,9 @@ class Session:
     def transaction(self) -> Iterator[None]:
         """If this process freezes, the idle timeout releases its locks."""
         try:
-            self.query(f"begin isolation level read committed; {PRELUDE}set local jit = off; {self._timeouts}")
+            # Some poolers refuse a message that has both SET and other statements.
+            for sql in "begin isolation level read committed", f"{PRELUDE}set local jit = off", self._timeouts:
+                self.query(sql)
             yield
         except BaseException:
             if not self.raw.closed:
