@@ -36,6 +36,9 @@ func checkJSONSize(what string, text json.RawMessage, limit int) error {
 	if !json.Valid(text) {
 		return invalidArgument("%s is not valid JSON: %s", what, clip(text))
 	}
+	if jsonb.TooManyValues(text) {
+		return invalidArgument("%s has more than %d keys and values, which PostgreSQL's JSON cannot hold", what, jsonb.MaxValues)
+	}
 	if bad := badEscape(text); bad != "" {
 		return invalidArgument("%s has %s, which PostgreSQL's JSON cannot hold", what, bad)
 	}

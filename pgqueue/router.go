@@ -23,7 +23,8 @@ func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) 
 
 // ReloadCredentials is a BeforeConnect hook for a pool whose credentials are rotated. pgx reads the password file, the service file and
 // the certificates only when it parses the URL. With this hook, every new connection reads them again, including those that workers open
-// and that of [WorkerConfig.ListenConfig]. It replaces a user, password or TLS configuration that you have set in code.
+// and that of [WorkerConfig.ListenConfig]. It replaces a user, password or certificates that you have set in code, and keeps your other TLS
+// settings. It returns an error for a security setting that pgx would ignore, such as PGSSLCRL.
 func ReloadCredentials(ctx context.Context, config *pgx.ConnConfig) error {
 	return conn.ReloadCredentials(ctx, config)
 }

@@ -131,8 +131,8 @@ func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	settings := migrationPrelude + lift + "set local idle_in_transaction_session_timeout = 0"
-	if _, err := l.holder.Exec(ctx, "begin isolation level read committed; "+settings); err != nil {
+	const stayOpen = "set local idle_in_transaction_session_timeout = 0"
+	if err := execEach(ctx, l.holder, "begin isolation level read committed", transactionSettings, lift, stayOpen); err != nil {
 		return false, err
 	}
 	// Use the simple protocol. The extended protocol would keep a portal open until the next statement, and the portal's snapshot would

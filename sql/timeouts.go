@@ -13,6 +13,8 @@ import (
 const (
 	queryCanceled, transactionTimedOut = "57014", "25P04"
 
+	transactionSettings = migrationPrelude + "set local jit = off"
+
 	poolerAdvice = "through a pooler, statement_timeout and transaction_timeout apply to index builds: connect directly, " +
 		"or turn them off for this role"
 )
@@ -36,11 +38,21 @@ func withMigrationTx(ctx context.Context, conn *pgx.Conn, work func(tx pgx.Tx) e
 
 func withSettings(ctx context.Context, conn *pgx.Conn, settings string, work func(tx pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, migrationPrelude+"set local jit = off; "+settings); err != nil {
+		if err := execEach(ctx, conn, transactionSettings, settings); err != nil {
 			return err
 		}
 		return work(tx)
 	})
+}
+
+// execEach sends each text as a message of its own. The pooler PgDog refuses a message that has both SET and other statements.
+func execEach(ctx context.Context, conn *pgx.Conn, texts ...string) error {
+	for _, text := range texts {
+		if _, err := conn.Exec(ctx, text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withoutSessionTimeouts lifts the inherited timeouts while work runs, and then restores them. Through a pooler it only runs work,

@@ -36,11 +36,11 @@ func UninstallWarnings(ctx context.Context, conn *pgx.Conn) (warnings []string, 
 	if err != nil {
 		return nil, err
 	}
-	begin, end := "begin; ", "rollback"
+	begin, end := "begin", "rollback"
 	if conn.PgConn().TxStatus() != 'I' { // The caller's transaction must stay open, and keep its settings.
-		begin, end = "savepoint pgqueue; ", "rollback to pgqueue; release pgqueue"
+		begin, end = "savepoint pgqueue", "rollback to pgqueue; release pgqueue"
 	}
-	if _, err = conn.Exec(ctx, begin+migrationPrelude+"set local jit = off"); err == nil {
+	if err = execEach(ctx, conn, begin, transactionSettings); err == nil {
 		err = conn.QueryRow(ctx, query).Scan(&warnings)
 		_, endErr := conn.Exec(context.WithoutCancel(ctx), end)
 		err = errors.Join(err, endErr)

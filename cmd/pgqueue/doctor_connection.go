@@ -9,13 +9,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/pgqueue"
 	"github.com/pgqueue/pgqueue/sql"
 )
 
 // The checks in this file need facts that only the client has, such as its clock, so the SQL function pgqueue.diagnose cannot run them.
 
-const sessionState = "select pg_catalog.pg_backend_pid(), extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
+const serverTime = "select extract(epoch from pg_catalog.clock_timestamp())::float8" //sql:connection
 
 const isExtension = "select exists (select from pg_catalog.pg_extension e where e.extname = 'pgqueue')" //sql:connection
 
@@ -25,10 +26,9 @@ func disablePreparedStatements(config *pgx.ConnConfig) {
 	config.DefaultQueryExecMode = pgx.QueryExecModeExec
 }
 
-// session is one measurement of a connection: its backend process, round-trip time and clock offset.
+// session is one measurement of a connection: its round-trip time and clock offset.
 type session struct {
-	process uint32
-	took    time.Duration
+	took time.Duration
 	// clockOffset is how far the server's clock is ahead of the local clock. Its error is at most half the round-trip time, took.
 	clockOffset time.Duration
 }
@@ -36,7 +36,7 @@ type session struct {
 func sampleSession(ctx context.Context, conn *pgx.Conn) (s session, err error) {
 	var seconds float64
 	start := time.Now()
-	err = conn.QueryRow(ctx, sessionState).Scan(&s.process, &seconds)
+	err = conn.QueryRow(ctx, serverTime).Scan(&seconds)
 	s.took = time.Since(start)
 	s.clockOffset = time.UnixMicro(int64(seconds * 1e6)).Sub(start.Add(s.took / 2))
 	return s, err
@@ -123,23 +123,16 @@ func clockDifference(s session) string {
 	}
 }
 
-// checkPooler returns a description of how conn reaches the server: directly, through a session pooler or through a transaction pooler.
-// There is a pooler if the process ID in the connection handshake differs from the backend's own. To tell which kind it is, checkPooler
-// opens a second connection while conn is idle. Only a transaction pooler assigns that connection to the backend that conn has just used.
-func checkPooler(ctx context.Context, url string, conn *pgx.Conn) (string, error) {
-	first, err := sampleSession(ctx, conn)
-	if err != nil || first.process == conn.PgConn().PID() {
-		return "Direct", err
+// checkPooler returns a description of how db reaches the server: directly, through a session pooler or through a transaction pooler.
+func checkPooler(ctx context.Context, url string, db *pgx.Conn) (string, error) {
+	pooled, shared, err := conn.DetectPooler(ctx, db, func(ctx context.Context, f func(*pgx.Conn) error) error { return withConn(ctx, url, f) })
+	switch {
+	case shared:
+		return "Through a transaction pooler (see docs/operate/pooler.md)", err
+	case pooled:
+		return "Through a session pooler", err
 	}
-	route := "Through a session pooler"
-	err = withConn(ctx, url, func(other *pgx.Conn) error {
-		second, err := sampleSession(ctx, other)
-		if err == nil && second.process == first.process {
-			route = "Through a transaction pooler (see docs/operate/pooler.md)"
-		}
-		return err
-	}, disablePreparedStatements)
-	return route, err
+	return "Direct", err
 }
 
 // formatShortDuration formats a duration in milliseconds, or in seconds from one second up.

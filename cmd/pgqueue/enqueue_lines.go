@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -10,7 +11,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -21,18 +21,37 @@ type lineEnqueuer struct {
 	client   *pgqueue.Client
 	defaults request
 	replace  bool // see --replace-originals
+	failFast bool
 
-	record                  parse.Record // the record being processed
-	lines                   int64
+	items                   bool // the file is a JSON array or indented objects, whose records are numbered as items
+	input                   *readAhead
 	created, reused, failed int64
 	progress                *progress
 	losses                  losses
 	// own has the time of the payload of each task that a line with on_duplicate REUSE and no origin has created.
 	own map[pgqueue.TaskID]time.Time
 	// repeats counts the lines that were made from each LATEST task.
-	repeats      map[pgqueue.TaskID]int
-	replacements []parsedLine
+	repeats map[pgqueue.TaskID]int
+
+	// held has the lines that have been read but not answered, and heldBytes is the size of their text.
+	held      []parsedLine
+	heldBytes int
+	// batchLimit is the most lines that the next call may take. It shrinks while lines are being rejected, which wastes their batches.
+	batchLimit int
 }
+
+// parsedLine is a line of a file.
+type parsedLine struct {
+	line, number int // number is that of the item in a JSON array
+	request      pgqueue.Request
+	from         origin
+	origin       json.RawMessage // from as JSON, or nil if the line has no origin
+	err          error           // why the line is invalid
+	alone        bool            // the line cannot be part of a batch
+}
+
+// errFailedFast ends an import at a rejected line.
+var errFailedFast = errors.New("a line has failed")
 
 func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 	in, size := a.in, int64(0)
@@ -49,14 +68,17 @@ func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 	}
 	return a.withClient(ctx, func(c *pgqueue.Client) error {
 		b := &lineEnqueuer{
-			app: a, client: c, defaults: o.given, replace: o.replace, progress: &progress{},
+			app: a, client: c, defaults: o.given, replace: o.replace, failFast: o.failFast, batchLimit: maxBatchLines, progress: &progress{},
 			own: map[pgqueue.TaskID]time.Time{}, repeats: map[pgqueue.TaskID]int{},
 		}
 		if !isTerminal(a.out) { // on a terminal, the output lines already show the progress
 			b.progress = a.newProgress(size)
 		}
-		err := b.run(ctx, in, o.failFast)
+		err := b.run(ctx, in)
 		b.progress.end()
+		if errors.Is(err, errFailedFast) {
+			err = nil
+		}
 		if err == nil && b.replace {
 			err = b.replaceOriginals(ctx)
 		}
@@ -65,7 +87,7 @@ func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 			err = b.losses.warnOfOutdated(ctx, a, c)
 		}
 		switch {
-		case errors.Is(err, context.Canceled):
+		case errors.Is(err, context.Canceled) && !errors.As(err, new(abortedFileError)):
 			return fmt.Errorf("interrupted; %s", b.summary())
 		case err != nil:
 			return err
@@ -80,6 +102,7 @@ func (a *app) enqueueLines(ctx context.Context, o enqueueOptions) (err error) {
 // lines were enqueued or rejected.
 type abortedFileError struct {
 	line    int
+	doubt   string // a clause that names the lines that may have been enqueued, or empty
 	summary string
 	err     error
 }
@@ -88,169 +111,140 @@ func (s abortedFileError) Error() string { return fmt.Sprintf("line %d: %v", s.l
 func (s abortedFileError) Unwrap() error { return s.err }
 
 func (b *lineEnqueuer) noun() string {
-	if b.record.Item > 0 {
+	if b.items {
 		return "item"
 	}
 	return "line"
 }
 
-func (b *lineEnqueuer) summary() string { return plural(b.lines, b.noun()) + " tried: " + b.counts() }
+func (b *lineEnqueuer) summary() string {
+	return plural(b.created+b.reused+b.failed, b.noun()) + " tried: " + b.counts()
+}
 
 func (b *lineEnqueuer) counts() string {
 	return fmt.Sprintf("%d created, %d reused, %d failed", b.created, b.reused, b.failed)
 }
 
-func (b *lineEnqueuer) run(ctx context.Context, in io.Reader, failFast bool) error {
-	counted := &countingReader{Reader: in}
+func (b *lineEnqueuer) run(ctx context.Context, in io.Reader) error {
+	b.input = startReadAhead(ctx, in, func() error { return b.flush(ctx) })
+	defer b.input.stop()
 	records := parse.Records
 	if b.replace {
 		records = measuredRecords
 	}
-	for record, err := range records(counted) {
-		if errors.Is(err, parse.ErrFormat) {
+	for record, err := range records(b.input) {
+		switch stopped := cmp.Or(b.input.stopped, ctx.Err()); {
+		case stopped != nil: // the record may be incomplete
+			return stopped
+		case errors.Is(err, parse.ErrFormat):
 			return fmt.Errorf("%w; nothing was enqueued", err)
+		case err != nil:
+			return cmp.Or(b.flush(ctx), err)
 		}
-		if err != nil {
+		if err := b.hold(ctx, record); err != nil {
 			return err
 		}
-		b.record = record
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		b.lines++
-		rejected, err := b.enqueue(ctx, record.JSON)
-		if err != nil {
-			return err
-		}
-		if rejected && failFast {
-			return nil
-		}
-		if record.Item > 0 || b.replace {
-			// The file has been read in full, so the number of bytes read does not measure progress. A total of 0 means that the total is
-			// unknown.
-			b.progress.setTotal(0)
-		}
-		b.progress.show(b.counts(), counted.bytes)
+	}
+	return b.flush(ctx)
+}
+
+// hold adds a record to the held lines, and sends them if they fill a batch.
+func (b *lineEnqueuer) hold(ctx context.Context, record parse.Record) error {
+	if b.items = record.Item > 0; b.items || b.replace {
+		b.progress.setTotal(0) // The file has been read in full, so the number of bytes read does not measure progress.
+	}
+	l := parsedLine{line: record.Line, number: cmp.Or(record.Item, record.Line)}
+	l.err = b.read(&l, record.JSON)
+	if b.replace && l.err != nil {
+		return b.answer(l, pgqueue.Receipt{})
+	}
+	b.held, b.heldBytes = append(b.held, l), b.heldBytes+len(record.JSON)
+	if len(b.held) >= maxBatchLines || b.heldBytes >= maxBatchBytes || l.err != nil && b.failFast {
+		return b.flush(ctx)
 	}
 	return nil
 }
 
-type countingReader struct {
-	io.Reader
-	bytes int64
-}
-
-func (r *countingReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	r.bytes += int64(n)
-	return n, err
-}
-
-// enqueue enqueues the task that one input line describes, and prints the result. rejected is true if the task was not enqueued. err is set
-// only if later lines would fail too, as in an outage.
-func (b *lineEnqueuer) enqueue(ctx context.Context, line []byte) (rejected bool, err error) {
-	parsed, err := parseLine(line)
+// read fills in l from the text of its line.
+func (b *lineEnqueuer) read(l *parsedLine, text []byte) error {
+	fields, err := parseLine(text)
 	if err != nil {
-		return true, b.reject(err)
+		return err
 	}
-	r, err := parsed.withDefaults(b.defaults).build()
-	if err != nil {
-		return true, b.reject(err)
+	if l.request, err = fields.withDefaults(b.defaults).build(); err != nil {
+		return err
 	}
-	var from origin
-	if parsed[originField] != nil {
-		if err := json.Unmarshal(parsed[originField], &from); err != nil {
-			return true, b.reject(fmt.Errorf("origin: it is not as pgqueue export writes it: %w", err))
-		}
-	}
-	accepted := parsedLine{b.record.Line, cmp.Or(b.record.Item, b.record.Line), r, from}
-	if b.replace {
-		if from.ID == (pgqueue.TaskID{}) {
-			return true, b.reject(errNoOrigin)
-		}
-		if err := r.Check(); err != nil {
-			return true, b.reject(err)
-		}
-		b.replacements = append(b.replacements, accepted)
-		return false, nil
-	}
-	var receipt pgqueue.Receipt
-	if parsed[originField] != nil {
-		receipt, err = b.sendExported(ctx, r, from)
-	} else {
-		receipt, err = b.send(ctx, r)
+	if fields[originField] == nil {
+		l.alone = l.request.Reuse && !l.request.Latest // see replaceOwn
+	} else if l.origin, err = b.readOrigin(l, fields[originField]); err != nil {
+		return fmt.Errorf("origin: it is not as pgqueue export writes it: %w", err)
 	}
 	switch {
-	case err == nil:
-		return false, b.accept(accepted, receipt)
-	case bulk.IsRejection(err):
-		return true, b.reject(err)
-	default:
-		b.lines--
-		return true, abortedFileError{b.record.Line, b.summary(), err}
+	case !b.replace:
+		return nil
+	case l.from.ID == (pgqueue.TaskID{}):
+		return errNoOrigin
 	}
+	return l.request.Check()
 }
 
-// accept counts a line that the database has accepted, and prints its receipt.
-func (b *lineEnqueuer) accept(l parsedLine, receipt pgqueue.Receipt) error {
-	if receipt.Created() {
+// readOrigin sets l.from, and returns the origin to send. As in one call of enqueue_many, a later line that was made from the same LATEST
+// task counts as newer.
+func (b *lineEnqueuer) readOrigin(l *parsedLine, text json.RawMessage) (json.RawMessage, error) {
+	if err := json.Unmarshal(text, &l.from); err != nil {
+		return nil, err
+	}
+	l.alone = l.from.ID == pgqueue.TaskID{} // a batch would take all such lines for repeats of one task
+	if !l.from.RequestedAt.IsZero() && !b.replace {
+		l.from.RequestedAt = l.from.RequestedAt.Add(time.Duration(b.repeats[l.from.ID]) * time.Microsecond)
+		b.repeats[l.from.ID]++
+	}
+	return json.Marshal(l.from)
+}
+
+// answerAll answers the lines, in few writes. receipts has an element for each valid line.
+func (b *lineEnqueuer) answerAll(lines []parsedLine, receipts []pgqueue.Receipt) (err error) {
+	direct, buffer := b.app.out, bufio.NewWriter(b.app.out)
+	b.app.out = &output{w: buffer}
+	defer func() { b.app.out, err = direct, cmp.Or(err, buffer.Flush()) }()
+	for _, l := range lines {
+		var receipt pgqueue.Receipt
+		if l.err == nil {
+			receipt, receipts = receipts[0], receipts[1:]
+		}
+		if err := b.answer(l, receipt); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// answer counts a line, and prints its error or else its receipt.
+func (b *lineEnqueuer) answer(l parsedLine, receipt pgqueue.Receipt) error {
+	switch {
+	case l.err != nil:
+		if err := b.reject(l); err != nil || !b.failFast {
+			return err
+		}
+		return errFailedFast
+	case receipt.Created():
 		b.created++
-	} else {
+	default:
 		b.reused++
 	}
 	b.losses.add(l.number, l.request, l.from, receipt)
 	return b.app.printReceipt(l.line, receipt)
 }
 
-// sendExported enqueues a line that has an origin. As in one call of enqueue_many, a later line that was made from the same LATEST task
-// counts as newer.
-func (b *lineEnqueuer) sendExported(ctx context.Context, r pgqueue.Request, from origin) (pgqueue.Receipt, error) {
-	if !from.RequestedAt.IsZero() {
-		from.RequestedAt = from.RequestedAt.Add(time.Duration(b.repeats[from.ID]) * time.Microsecond)
-		b.repeats[from.ID]++
-	} else if !r.Unique && !from.Window && r.SequenceKey == "" && r.FairnessKey == "" && len(r.ResourceKeys) == 0 {
-		// An ordinary enqueue costs a third as much, and for this line the origin matters only if that meets a window or has an outdated
-		// active key.
-		receipt, err := enqueue(ctx, b.client, r, nil)
-		windowed := receipt.Disposition == pgqueue.Reused && receipt.DuplicateMatch != pgqueue.MatchActive
-		if !windowed && !bulk.IsRejection(err) {
-			return receipt, err
-		}
-	}
-	text, err := json.Marshal(from)
-	if err != nil {
-		return pgqueue.Receipt{}, err
-	}
-	return enqueue(ctx, b.client, r, text)
-}
-
-// send enqueues a line that has no origin. Schema 38 exported the tasks of a LATEST type as such lines, with REUSE, which therefore
-// protects only the payloads that the file did not write. Among its own lines the type's setting applies.
-func (b *lineEnqueuer) send(ctx context.Context, r pgqueue.Request) (pgqueue.Receipt, error) {
-	receipt, err := enqueue(ctx, b.client, r, nil)
-	if err != nil || !r.Reuse || r.Latest {
-		return receipt, err
-	}
-	written := receipt.CreatedAt
-	if earlier, own := b.own[receipt.TaskID]; own {
-		// This payload is only just newer than the earlier line's, so the database keeps any that a producer has sent since.
-		r.Reuse, written = false, earlier.Add(time.Microsecond)
-		receipt, err = enqueue(ctx, b.client, r, fmt.Appendf(nil, `{"requested_at": %q}`, written.UTC().Format(time.RFC3339Nano)))
-	}
-	if err == nil && receipt.Disposition != pgqueue.Reused {
-		b.own[receipt.TaskID] = written
-	}
-	return receipt, err
-}
-
 // reject counts a rejected line and prints its error.
-func (b *lineEnqueuer) reject(err error) error {
+func (b *lineEnqueuer) reject(l parsedLine) error {
 	b.failed++
+	err := l.err
 	p := explain(err)
-	if b.record.Item > 0 { // Several items of a JSON array can share a line, so add the item's number.
-		p.Message = fmt.Sprintf("item %d: %s", b.record.Item, p.Message)
+	if b.items { // Several items of a JSON array can share a line, so add the item's number.
+		p.Message = fmt.Sprintf("item %d: %s", l.number, p.Message)
 	}
-	out := enqueueOut{Line: b.record.Line, Error: &p}
+	out := enqueueOut{Line: l.line, Error: &p}
 	var queue *pgqueue.Error
 	if errors.As(err, &queue) && (errors.Is(err, pgqueue.ErrConflict) || errors.Is(err, pgqueue.ErrCompositionConflict)) {
 		out.ConflictID, out.HolderID = queue.TaskID, queue.HolderID
@@ -259,9 +253,9 @@ func (b *lineEnqueuer) reject(err error) error {
 		return b.app.printJSON(out)
 	}
 	if out.ConflictID != nil {
-		b.app.printf("CONFLICT %s line %d: %s\n", out.ConflictID, b.record.Line, p.Message)
+		b.app.printf("CONFLICT %s line %d: %s\n", out.ConflictID, l.line, p.Message)
 		return nil
 	}
-	b.app.printf("ERROR line %d: %s\n", b.record.Line, p.Message)
+	b.app.printf("ERROR line %d: %s\n", l.line, p.Message)
 	return nil
 }

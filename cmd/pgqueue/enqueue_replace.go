@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,13 +26,6 @@ type origin struct {
 	DiscardedAt time.Time      `json:"discarded_at,omitzero"`
 	// Window means that the type takes a window key from the payload. Only the origin finds the window of an earlier import.
 	Window bool `json:"window,omitzero"`
-}
-
-// parsedLine is a valid line of a file.
-type parsedLine struct {
-	line, number int // number is that of the item in a JSON array
-	request      pgqueue.Request
-	from         origin
 }
 
 var errNoOrigin = errors.New("the line has no origin: export its task with --with-origin")
@@ -85,12 +77,12 @@ var itemsInError = regexp.MustCompile(`^item (\d+): |would not run either: ([\d,
 // withLines returns an error of replace_originals with the file's line numbers in place of positions in the call.
 func (b *lineEnqueuer) withLines(err error) error {
 	var rejected *pgqueue.Error
-	if !errors.As(err, &rejected) || b.record.Item > 0 && strings.HasPrefix(rejected.Message, "item ") {
+	if !errors.As(err, &rejected) || b.items && strings.HasPrefix(rejected.Message, "item ") {
 		return err // the items of a JSON array are numbered as in the call
 	}
 	lineOf := func(ordinal string) string {
-		if n, err := strconv.Atoi(ordinal); err == nil && n >= 1 && n <= len(b.replacements) {
-			return strconv.Itoa(b.replacements[n-1].line)
+		if n, err := strconv.Atoi(ordinal); err == nil && n >= 1 && n <= len(b.held) {
+			return strconv.Itoa(b.held[n-1].line)
 		}
 		return ordinal
 	}
@@ -100,8 +92,8 @@ func (b *lineEnqueuer) withLines(err error) error {
 		if match[1] != "" {
 			return "line " + lineOf(match[1]) + ": "
 		}
-		if i := slices.IndexFunc(b.replacements, func(l parsedLine) bool { return l.from.ID.String() == match[3] }); i >= 0 {
-			return fmt.Sprintf("%s %d: %s", b.noun(), b.replacements[i].number, text)
+		if i := slices.IndexFunc(b.held, func(l parsedLine) bool { return l.from.ID.String() == match[3] }); i >= 0 {
+			return fmt.Sprintf("%s %d: %s", b.noun(), b.held[i].number, text)
 		}
 		if match[2] == "" {
 			return text
@@ -116,17 +108,11 @@ func (b *lineEnqueuer) withLines(err error) error {
 }
 
 // replaceOriginals discards the tasks of all lines and enqueues the lines, or does neither.
-func (b *lineEnqueuer) replaceOriginals(ctx context.Context) (err error) {
+func (b *lineEnqueuer) replaceOriginals(ctx context.Context) error {
 	if b.failed > 0 {
 		return fmt.Errorf("%s failed; nothing was changed", plural(b.failed, b.noun()))
 	}
-	requests, origins := make([]pgqueue.Request, len(b.replacements)), make([]json.RawMessage, len(b.replacements))
-	for i, r := range b.replacements {
-		requests[i] = r.request
-		if origins[i], err = json.Marshal(r.from); err != nil {
-			return err
-		}
-	}
+	requests, origins := requestsOf(b.held)
 	// The call does not wait for a producer's open transaction, so the pauses do.
 	receipts, err := retryRaces(ctx, 500*time.Millisecond, func() ([]pgqueue.Receipt, error) {
 		return b.client.ReplaceOriginals(ctx, requests, origins)
@@ -134,10 +120,5 @@ func (b *lineEnqueuer) replaceOriginals(ctx context.Context) (err error) {
 	if err != nil {
 		return b.withLines(err)
 	}
-	for i, r := range b.replacements {
-		if err := b.accept(r, receipts[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return b.answerAll(b.held, receipts)
 }

@@ -109,7 +109,7 @@ func explain(err error) problem {
 	switch {
 	case errors.As(err, &aborted):
 		p := explain(aborted.err)
-		p.Message = fmt.Sprintf("stopped at line %d: %s; before it %s", aborted.line, p.Message, aborted.summary)
+		p.Message = fmt.Sprintf("stopped at line %d: %s%s; before it %s", aborted.line, p.Message, aborted.doubt, aborted.summary)
 		return p
 	case errors.As(err, &queue):
 		p := problem{Code: queue.Code, Message: queue.Message, Hint: commandHints.Replace(queue.Hint)}

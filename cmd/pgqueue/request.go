@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pgqueue/pgqueue/internal/jsonb"
 	"github.com/pgqueue/pgqueue/internal/parse"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -109,25 +109,17 @@ func parseLine(line []byte) (request, error) {
 	if err := parse.CheckJSON(line); err != nil {
 		return nil, fmt.Errorf("it is not valid JSON: %w", err)
 	}
-	d := json.NewDecoder(bytes.NewReader(line))
-	if t, err := d.Token(); err != nil || t != json.Delim('{') {
+	if line[0] != '{' {
 		return nil, errors.New(`it must be a JSON object such as {"task":"hello","payload":{"n":1}}`)
 	}
 	r, seen := request{}, map[string]bool{}
-	for d.More() {
-		token, err := d.Token()
-		if err != nil {
-			return nil, err
-		}
-		name, _ := token.(string) // an object key in valid JSON is always a string
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return nil, err
-		}
+	for key, value := range jsonb.Members(line) {
+		name := unquoted(key)
 		if name != "payload" && name != "metadata" && len(value) > maxFieldBytes {
 			return nil, fmt.Errorf("%.100s: it has %d bytes, at most %d are allowed", name, len(value), maxFieldBytes)
 		}
-		if name, value, err = fromSQL(name, value); err != nil {
+		name, value, err := fromSQL(name, value)
+		if err != nil {
 			return nil, err
 		}
 		if seen[name] {
@@ -155,6 +147,9 @@ func unknownField(name string) error {
 
 // withDefaults returns the defaults, overridden by the fields of r.
 func (r request) withDefaults(defaults request) request {
+	if len(defaults) == 0 {
+		return r
+	}
 	merged := maps.Clone(defaults)
 	for _, pair := range [][2]string{{"delay", "run_after"}, {"expires_after", "expires_at"}} {
 		if r[pair[0]] != nil || r[pair[1]] != nil { // the two fields are mutually exclusive, so setting either drops the defaults of both

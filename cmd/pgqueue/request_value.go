@@ -49,11 +49,19 @@ func (m requestField) set(r *pgqueue.Request, value json.RawMessage) (err error)
 
 // unquoted returns the contents of a JSON string, or the text of any other value.
 func unquoted(value json.RawMessage) string {
+	if isPlainString(value) {
+		return string(value[1 : len(value)-1])
+	}
 	var text string
 	if json.Unmarshal(value, &text) != nil {
 		return string(value)
 	}
 	return text
+}
+
+// isPlainString reports whether value is a JSON string without escapes, which needs no decoding.
+func isPlainString(value json.RawMessage) bool {
+	return value[0] == '"' && bytes.IndexByte(value, '\\') < 0
 }
 
 func isNumber(value json.RawMessage) bool {
@@ -68,6 +76,9 @@ func readInt(value json.RawMessage) (int, error) {
 }
 
 func readString(value json.RawMessage) (text string, err error) {
+	if isPlainString(value) {
+		return unquoted(value), nil
+	}
 	if json.Unmarshal(value, &text) != nil {
 		return "", errors.New("it must be a string")
 	}

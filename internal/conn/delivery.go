@@ -29,7 +29,9 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 		return nil
 	}
 	if l.pools.route.tracker.pooled(conn.PgConn()) {
-		err := l.checkSession(ctx, conn)
+		err := checkSession(ctx, conn, l.withTimeout, func(ctx context.Context, f func(*pgx.Conn) error) error {
+			return l.pools.route.tracker.withConn(ctx, l.config, f)
+		})
 		if errors.Is(err, errSharedSession) {
 			l.outage.Log.Warn(deliveryProblem + "LISTEN does not work through a transaction pooler; " + deliveryRemedy)
 		}
@@ -47,15 +49,35 @@ func (l *listener) checkDelivery(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
+// DetectPooler reports whether conn goes through a pooler, and whether that shares conn's session with other clients, as a transaction
+// pooler does. These are the tests that a worker runs before it listens. withOther must call f with a second connection to the same address.
+func DetectPooler(ctx context.Context, conn *pgx.Conn, withOther func(ctx context.Context, f func(*pgx.Conn) error) error,
+) (pooled, shared bool, err error) {
+	s, err := newTracker(nil).identify(ctx, conn.PgConn())
+	if err != nil || !s.pooled {
+		return false, false, err
+	}
+	withTimeout := func(ctx context.Context) (context.Context, context.CancelFunc) {
+		return context.WithTimeout(ctx, connectTimeout)
+	}
+	if err = checkSession(ctx, conn, withTimeout, withOther); errors.Is(err, errSharedSession) {
+		return true, true, nil
+	}
+	return true, false, err
+}
+
 // checkSession returns errSharedSession if conn goes through a transaction pooler rather than a session pooler. To detect that without
 // running LISTEN, it stores a random token in a session setting on conn. It then reads the setting from conn and from a second connection.
 // If the second connection sees the token, or conn does not, the pooler shares sessions between connections.
-func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
+func checkSession(ctx context.Context, conn *pgx.Conn, withTimeout func(context.Context) (context.Context, context.CancelFunc),
+	withOther func(context.Context, func(*pgx.Conn) error) error,
+) error {
 	const read = "select pg_catalog.current_setting('pgqueue.listener', true)" //sql:connection
-	limited, cancel := l.withTimeout(ctx)
+	limited, cancel := withTimeout(ctx)
 	defer cancel()
 	token := rand.Text()
-	if _, err := conn.Exec(limited, "set pgqueue.listener = '"+token+"'"); err != nil { //sql:connection
+	// The block hides the SET from PgDog, which would repeat it in every session that conn gets, and so look like a session pooler.
+	if _, err := conn.Exec(limited, "do $$ begin set pgqueue.listener = '"+token+"'; end $$"); err != nil { //sql:connection
 		return err
 	}
 	expect := func(ctx context.Context, c *pgx.Conn, wantToken bool) error {
@@ -65,7 +87,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 		}
 		return err
 	}
-	err := l.pools.route.tracker.withConn(limited, l.config, func(other *pgx.Conn) (err error) {
+	err := withOther(limited, func(other *pgx.Conn) (err error) {
 		for round := 0; round < 5 && err == nil; round++ {
 			// conn reads twice. If the connections only alternated, a pooler that rotates two sessions would give each the same one every time.
 			err = errors.Join(expect(limited, other, false), expect(limited, conn, true), expect(limited, conn, true))
@@ -77,7 +99,7 @@ func (l *listener) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	}
 	// The check with a second connection failed, perhaps because a session pooler had no free session. Fall back to checking only that conn
 	// still sees its token.
-	limited, cancel = l.withTimeout(ctx)
+	limited, cancel = withTimeout(ctx)
 	defer cancel()
 	return expect(limited, conn, true)
 }

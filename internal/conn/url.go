@@ -18,9 +18,9 @@ const defaultPoolSize = 16
 // ParseURL parses a database URL for any command. A pool with this configuration reads its credentials again for each connection. The
 // defaults include a connect timeout, because without one, pgx's pool waits two minutes for a server that does not respond.
 func ParseURL(url string) (*pgxpool.Config, error) {
-	config, err := pgxpool.ParseConfig(url)
-	if err != nil { // pgx masks the password in its error
-		return nil, fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err)
+	config, err := ParseConfig(url)
+	if err != nil {
+		return nil, err
 	}
 	if !strings.Contains(url, "pool_max_conns") {
 		config.MaxConns = defaultPoolSize
@@ -32,6 +32,19 @@ func ParseURL(url string) (*pgxpool.Config, error) {
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, connectTimeout)
 	c.RuntimeParams["application_name"] = cmp.Or(c.RuntimeParams["application_name"], "pgqueue")
 	c.RuntimeParams["client_encoding"] = "UTF8" // pgx converts no text, so any other encoding would garble it
+	return config, nil
+}
+
+// ParseConfig is pgxpool.ParseConfig, except that it refuses the security settings that pgx would not enforce, and explains errors in TLS
+// files.
+func ParseConfig(url string) (*pgxpool.Config, error) {
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil { // pgx masks the password in its error
+		return nil, cmp.Or(tlsFileError(url, err), fmt.Errorf("invalid database URL, expected postgres://user@host:5432/database: %w", err))
+	}
+	if err := refuseUnenforced(config.ConnConfig); err != nil {
+		return nil, err
+	}
 	return config, nil
 }
 
@@ -50,24 +63,30 @@ func Connect(ctx context.Context, url string, changes ...func(*pgx.ConnConfig)) 
 // ReloadCredentials updates the user, password and certificates in c from the files that its connection string refers to. It uses c's own
 // string rather than the pool's, because a pool's hooks also run for a listener with another URL.
 func ReloadCredentials(_ context.Context, c *pgx.ConnConfig) error {
-	fresh, err := pgx.ParseConfig(c.ConnString())
+	config, err := ParseConfig(c.ConnString())
 	if err != nil {
 		return fmt.Errorf("reload the credentials: %w", err)
 	}
+	fresh := config.ConnConfig
 	c.User = fresh.User
 	c.Password = cmp.Or(fresh.Password, c.Password) // the file may be missing while it is being replaced
 
-	// The hosts' TLS settings differ only in the server name, which a Router may have changed.
-	latest := fresh.TLSConfig
-	for _, host := range fresh.Fallbacks {
-		latest = cmp.Or(latest, host.TLSConfig)
-	}
+	latest := anyTLSConfig(fresh)
+	// Only what comes from files is replaced. The program may have made the other settings stricter, and a Router changes the server name.
 	reload := func(old *tls.Config) *tls.Config {
 		if old == nil || latest == nil {
 			return old
 		}
-		next := latest.Clone()
-		next.ServerName = old.ServerName
+		next := old.Clone()
+		if latest.Certificates != nil {
+			next.Certificates = latest.Certificates
+		}
+		if latest.RootCAs != nil {
+			next.RootCAs = latest.RootCAs
+			if latest.VerifyPeerCertificate != nil { // pgx's check for verify-ca, which has its own reference to the CAs
+				next.VerifyPeerCertificate = latest.VerifyPeerCertificate
+			}
+		}
 		return next
 	}
 	c.TLSConfig = reload(c.TLSConfig)
@@ -75,4 +94,13 @@ func ReloadCredentials(_ context.Context, c *pgx.ConnConfig) error {
 		host.TLSConfig = reload(host.TLSConfig)
 	}
 	return nil
+}
+
+// anyTLSConfig returns the TLS settings of one of c's hosts, or nil if none uses TLS. They differ only in the server name.
+func anyTLSConfig(c *pgx.ConnConfig) *tls.Config {
+	found := c.TLSConfig
+	for _, host := range c.Fallbacks {
+		found = cmp.Or(found, host.TLSConfig)
+	}
+	return found
 }

@@ -28,6 +28,46 @@ func Depth(text []byte) (deepest int) {
 	return deepest
 }
 
+// MaxValues is how many array elements, keys and values a JSON value may contain. PostgreSQL cannot allocate a longer array or object.
+const MaxValues = 1 << 24
+
+// TooManyValues reports whether text, which must be valid JSON, exceeds [MaxValues].
+func TooManyValues(text []byte) bool {
+	if len(text) <= 2*MaxValues {
+		return false
+	}
+	values := 1
+	for i := range outsideStrings(text) {
+		if text[i] == ',' || text[i] == ':' {
+			values++
+		}
+	}
+	return values > MaxValues
+}
+
+// Members yields the JSON text of each key and value of object, which must be a valid JSON object. Unlike a json.Decoder, it neither
+// checks nor copies the text.
+func Members(object []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		depth, start, colon := 0, bytes.IndexByte(object, '{')+1, 0
+		for i := range outsideStrings(object) {
+			switch c := object[i]; {
+			case depth == 1 && c == ':':
+				colon = i
+			case depth == 1 && (c == ',' || c == '}'):
+				if colon > start && !yield(bytes.TrimSpace(object[start:colon]), bytes.TrimSpace(object[colon+1:i])) {
+					return
+				}
+				start = i + 1
+			case c == '[' || c == '{':
+				depth++
+			case c == ']' || c == '}':
+				depth--
+			}
+		}
+	}
+}
+
 // Compact returns valid JSON of any depth without the whitespace between its tokens.
 func Compact(text []byte) []byte {
 	out, start := make([]byte, 0, len(text)), 0

@@ -23,3 +23,18 @@ func TestOnlyShallowValuesAreIndented(t *testing.T) {
 		}
 	}
 }
+
+func TestMembers(t *testing.T) {
+	for object, want := range map[string]string{
+		`{ }`: "",
+		`{"a,\":" : [1, {"b": 2}] ,"":"}\\", "c":{}}`: `"a,\":"=[1, {"b": 2}];""="}\\";"c"={};`,
+	} {
+		var got strings.Builder
+		for key, value := range Members([]byte(object)) {
+			got.WriteString(string(key) + "=" + string(value) + ";")
+		}
+		if got.String() != want {
+			t.Errorf("the members of %s are %s, want %s", object, &got, want)
+		}
+	}
+}

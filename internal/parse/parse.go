@@ -77,6 +77,9 @@ func JSONInt(text string) (int, error) {
 	if !decimalNumber.MatchString(text) {
 		return 0, errNotWhole
 	}
+	if n, err := strconv.Atoi(text); err == nil {
+		return n, nil
+	}
 	exact, ok := new(big.Rat).SetString(text)
 	if !ok || !exact.IsInt() {
 		return 0, errNotWhole

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/pgqueue/pgqueue/gen"
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/testserver"
 	"github.com/pgqueue/pgqueue/sql"
 	"github.com/pgqueue/pgqueue/sql/devserver"
@@ -112,7 +113,7 @@ func (s *server) initialize(ctx context.Context) error {
 }
 
 func adminPool(ctx context.Context, address string) (*pgxpool.Pool, error) {
-	config, err := pgxpool.ParseConfig(address)
+	config, err := conn.ParseConfig(address)
 	if err != nil {
 		return nil, err
 	}

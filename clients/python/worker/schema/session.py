@@ -58,9 +58,9 @@ class Session:
     def transaction(self) -> Iterator[None]:
         """If this process freezes, the idle timeout releases its locks."""
         try:
-            # Some poolers refuse a message that has both SET and other statements.
-            for sql in "begin isolation level read committed", f"{PRELUDE}set local jit = off", self._timeouts:
-                self.query(sql)
+            # The pooler PgDog refuses a message that has both SET and other statements.
+            for text in "begin isolation level read committed", f"{PRELUDE}set local jit = off", self._timeouts:
+                self.query(text)
             yield
         except BaseException:
             if not self.raw.closed:
