@@ -16,7 +16,8 @@ export const isDirect = (client, pid) => 'processID' in client && client.process
 export async function sharesSession(own, other) {
   const token = randomUUID();
   const sees = async (/** @type {Send} */ send) => (await send(READ_TOKEN))[0].token === token;
-  await own(`set pgqueue.listener = '${token}'`);
+  // The block hides the SET from PgDog, which would repeat it in every session and so look like a session pooler.
+  await own(`do $$ begin set pgqueue.listener = '${token}'; end $$`);
   for (let round = 0; round < ROUNDS; round++) {
     const leaked = await sees(other).catch(() => undefined); // a session pooler may have no second session
     // If the connections only alternated, a pooler that rotates two sessions would give each the same one every time.

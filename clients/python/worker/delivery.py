@@ -51,7 +51,8 @@ class Delivery:
         def sees_token(reader: Connection) -> bool:
             return bool(reader.query(READ_TOKEN, [], timeout)[0].token == token)
 
-        connection.query("set pgqueue.listener = %s", [token], timeout)
+        # The block hides the SET from PgDog, which would repeat it in every session and so look like a session pooler.
+        connection.query(f"do $$ begin set pgqueue.listener = '{token}'; end $$", [], timeout)
         with self._db.pool.connection() as other:
             # If the connections only alternated, a pooler that rotates two sessions would always give each the same.
             return any(
