@@ -23,9 +23,11 @@ func (q *pgqueueQueue) unarchived(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
+const archiveStep = "select pgqueue._archive_step('default', 'infinity', 5000)"
+
 // archive does what a worker's call of archive_step does, but does not wait for the job to be due.
 func (q *pgqueueQueue) archive(ctx context.Context) (more bool, err error) {
-	err = q.pool.QueryRow(ctx, "select pgqueue._archive_step('default', 'infinity', 5000)").Scan(&more)
+	err = q.pool.QueryRow(ctx, archiveStep).Scan(&more)
 	return more, err
 }
 

@@ -27,3 +27,6 @@ func memory() (now, peak int64, err error) {
 
 // workerMemory returns zeros, because another process's memory can be measured only on Linux.
 func workerMemory(int) (now, peak int64, err error) { return 0, 0, nil }
+
+// memoryOf returns zeros for the same reason.
+func memoryOf(int) (now, peak int64, err error) { return 0, 0, nil }

@@ -39,11 +39,13 @@ type env struct {
 	instances map[string]*instance
 	clusters  map[int][]*devserver.Server // the servers of each Citus cluster in workload citus, keyed by its number of worker nodes
 	node      func() bool                 // reports whether graphile-worker can run; the first call may download it
+	drivers   *drivers
 }
 
 func newEnv(ctx context.Context, o options) (_ *env, err error) {
 	e := &env{scale: newScale(o), selection: o.selection, prefix: fmt.Sprintf("pgqueue_bench_%d_", os.Getpid()), instances: make(map[string]*instance)}
 	e.clusters = make(map[int][]*devserver.Server)
+	e.drivers = newDrivers(ctx, e)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, e.close(context.WithoutCancel(ctx)))
@@ -95,9 +97,7 @@ func newEnv(ctx context.Context, o options) (_ *env, err error) {
 
 // available drops the systems that cannot run on this machine.
 func (e *env) available(list []system) []system {
-	return slices.DeleteFunc(list, func(s system) bool {
-		return (s.module == graphileModule || s.name == nodeName || s.name == nodePrefetchName) && !e.node()
-	})
+	return slices.DeleteFunc(list, func(s system) bool { return s.module == graphileModule && !e.node() })
 }
 
 // findServer locates the server's processes for measuring CPU time. That works for a server that the benchmark started, or one on a Unix
@@ -117,7 +117,7 @@ func (e *env) findServer(ctx context.Context) (serverCPU, error) {
 }
 
 func (e *env) close(ctx context.Context) error {
-	var errs []error
+	errs := []error{e.drivers.close()}
 	if e.admin != nil {
 		if e.local == nil {
 			for _, i := range e.instances {

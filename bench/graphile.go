@@ -206,14 +206,10 @@ func (q *graphileQueue) count(ctx context.Context) (counts, error) {
 	return c, err
 }
 
+// work runs the worker in a Node process until ctx ends, and reads the lines that it prints. A line "N" means that N more handlers have
+// started, so it calls config.handle N times. A line "#N" means that task number N has started, and goes to config.sample.
 func (q *graphileQueue) work(ctx context.Context, config workConfig) error {
-	return workInNode(ctx, "graphile.mjs", q.pool.Config().ConnString(), q.preset, config)
-}
-
-// workInNode runs a program's worker in a Node process until ctx ends, and reads the lines that it prints. A line "N" means that N more
-// handlers have started, so it calls config.handle N times. A line "#N" means that task number N has started, and goes to config.sample.
-func workInNode(ctx context.Context, program, url string, preset json.RawMessage, config workConfig) error {
-	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": preset}
+	settings := map[string]any{"concurrency": config.concurrency, "connections": workerConnections, "preset": q.preset}
 	if config.sample != nil {
 		settings["sampleEvery"] = config.sampleEvery
 	}
@@ -221,7 +217,7 @@ func workInNode(ctx context.Context, program, url string, preset json.RawMessage
 	if err != nil {
 		return err
 	}
-	cmd, err := nodeCommand(url, program, "work", string(options))
+	cmd, err := nodeCommand(q.pool.Config().ConnString(), "graphile.mjs", "work", string(options))
 	if err != nil {
 		return err
 	}
@@ -236,7 +232,7 @@ func workInNode(ctx context.Context, program, url string, preset json.RawMessage
 		text, sampled := strings.CutPrefix(lines.Text(), "#")
 		n, err := strconv.Atoi(text)
 		if err != nil {
-			return errors.Join(fmt.Errorf("%s says %q", program, lines.Text()), cmd.Process.Kill(), cmd.Wait())
+			return errors.Join(fmt.Errorf("%s says %q", graphileModule, lines.Text()), cmd.Process.Kill(), cmd.Wait())
 		}
 		if sampled {
 			config.sample(n)

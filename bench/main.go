@@ -27,6 +27,8 @@ type options struct {
 	long        longScale
 	keyLength   time.Duration
 	fleetLength time.Duration
+	size        float64
+	payload     int
 	plot        string
 	merge       string
 	settings    map[string]string // replace those of localSettings; there is no flag for them
@@ -38,6 +40,8 @@ func main() {
 	var err error
 	if spec := os.Getenv(workerEnv); spec != "" {
 		err = workerMain(ctx, spec, os.Stdin, os.Stdout)
+	} else if name := os.Getenv(driverEnv); name != "" {
+		err = driverMain(ctx, name, os.Stdin, os.Stdout)
 	} else {
 		err = run(ctx, os.Args[1:])
 	}
@@ -70,6 +74,8 @@ func parse(args []string) (options, error) {
 	f.IntVar(&o.long.rate, "rate", 800, "tasks per second in old-snapshot")
 	f.DurationVar(&o.keyLength, "key-duration", 0, "how long key-snapshot measures each backlog (default 15s, with --quick 1s)")
 	f.DurationVar(&o.fleetLength, "fleet-duration", 8*time.Second, "how long busy-fleet and fleet-features measure each fleet in a round")
+	f.Float64Var(&o.size, "size", 1, "multiplies the numbers of tasks in interfaces")
+	f.IntVar(&o.payload, "payload", 200, "`bytes` of each payload in interfaces")
 	f.StringVar(&o.plot, "plot", "", "file to write the plot of steady-state or old-snapshot to, as SVG")
 	f.StringVar(&o.merge, "merge", "", "measure nothing, and report these JSON `files` of earlier runs together, such as a.json,b.json")
 	if err := f.Parse(args); err != nil {
@@ -80,6 +86,9 @@ func parse(args []string) (options, error) {
 	}
 	if o.rounds < 0 {
 		return o, fmt.Errorf("--rounds is %d", o.rounds)
+	}
+	if !(o.size > 0) || o.payload < 100 {
+		return o, errors.New("--size must be positive, and --payload at least 100")
 	}
 	if o.production && o.databaseURL != "" {
 		return o, errors.New("--production slows down the benchmark's own server, so it cannot be used with --database-url")

@@ -50,6 +50,7 @@ func (r report) writeMarkdown(w io.Writer) error {
 		}
 		g.table(&b)
 	}
+	r.interfacesSummary(&b)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -91,6 +92,8 @@ func (g group) table(b *strings.Builder) {
 		} else {
 			g.backlogTable(b)
 		}
+	case "interfaces":
+		g.featureTable(b)
 	case "burst":
 		g.burstTable(b)
 	case "application":

@@ -29,6 +29,8 @@ type scale struct {
 	fleetLength     time.Duration      // busy-fleet, fleet-features: how long each round measures a fleet
 	fleets          bool               // whether to run idle-fleet, busy-fleet, fleet-features and burst
 	endToEnd        int                // end-to-end: tasks that are sent in batches; a twentieth as many are sent one at a time
+	size            float64            // interfaces: multiplies the numbers of tasks; 0 skips the workload
+	payload         int                // interfaces: bytes of each payload
 	long            longScale
 }
 
@@ -46,7 +48,7 @@ func newScale(o options) scale {
 		rounds: 5, slowRounds: 3, latencyRounds: 3, cell: 4 * time.Second, warm: time.Second,
 		tasks: 20_000, slowTasks: 20_000, latencies: 300, pending: 1_000_000, sequencedTasks: 100_000,
 		waiting: 100_000, serialTasks: 1000, rateLimitLength: time.Minute, keyLength: 15 * time.Second, members: 10_000,
-		quietLatencies: 15, fleets: true, endToEnd: 100_000,
+		quietLatencies: 15, fleets: true, endToEnd: 100_000, size: o.size, payload: o.payload,
 	}
 	if o.quick {
 		s = scale{

@@ -104,7 +104,7 @@ func systems() []system {
 	return []system{
 		pgqueueSystem(), pgqueueSQLSystem(), pgqueueKeysSystem(), pgqueueGroupSystem(), pgqueueZeroRetentionSystem(),
 		pgqueueNoOptionsSystem(), pgqueueWindowSystem(), pgqueueLatestSystem(), pgqueueSelectorSystem(), pgqueueTenantsSystem(),
-		pgqueueSequencesSystem(), nodeSystem(), nodePrefetchSystem(),
+		pgqueueSequencesSystem(),
 		riverSystem(), riverTunedSystem(), riverWindowSystem(), graphileSystem(), graphileSQLSystem(), graphileTunedSystem(),
 		bareSystem(), bareLoopsSystem(), bareInsertSystem(),
 	}
@@ -137,6 +137,7 @@ func versions() map[string]string {
 		}
 	}
 	found[graphileModule] = graphileVersion
+	found[pgqueuerName] = pgqueuerVersion
 	for _, d := range info.Deps {
 		if d.Path == "github.com/jackc/pgx/v5" {
 			found[d.Path] = d.Version

@@ -28,7 +28,10 @@ type group struct {
 type variant struct {
 	Name    string   `json:"name"`
 	Samples []sample `json:"samples"`
-	run     func(ctx context.Context, round int) (sample, error)
+	// Baseline and Peer name the rows that this one is compared with, in the workload interfaces.
+	Baseline string `json:"baseline,omitempty"`
+	Peer     string `json:"peer,omitempty"`
+	run      func(ctx context.Context, round int) (sample, error)
 }
 
 func workloads() []workload {
@@ -37,7 +40,7 @@ func workloads() []workload {
 		groupsWorkload(), timersWorkload(), steadyStateWorkload(), fairnessWorkload(), stepsWorkload(), citusWorkload(),
 		requestKindsWorkload(), transactionsWorkload(), liveTrafficWorkload(), oldSnapshotWorkload(), keySnapshotWorkload(),
 		batchHandlersWorkload(), sequencesWorkload(), expiryWorkload(), repairsWorkload(), idleFleetWorkload(), endToEndWorkload(),
-		nodeWorkload(), busyFleetWorkload(),
+		interfacesWorkload(), busyFleetWorkload(),
 		fleetFeaturesWorkload(), burstWorkload(), applicationWorkload(),
 	}
 }

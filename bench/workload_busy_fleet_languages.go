@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -49,9 +50,11 @@ func (f busyFleet) work(ctx context.Context, url string, slots int, started func
 	case pythonWorkers:
 		return workInProcess(ctx, url, "../clients/python", python(), "-c", pythonFleetProgram, strconv.Itoa(slots))
 	case nodeWorkers:
-		return withNodePackage(nodeFleetProgram, func(program string) error {
-			return workInProcess(ctx, url, "", "node", program, strconv.Itoa(slots))
-		})
+		program, err := saveNodeProgram(nodeFleetProgram)
+		if err != nil {
+			return err
+		}
+		return errors.Join(workInProcess(ctx, url, "", "node", program, strconv.Itoa(slots)), os.RemoveAll(filepath.Dir(program)))
 	}
 	return f.tasks.work(ctx, url, slots, started)
 }
