@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from fixtures import URL, Queue
 from worker.connector import parse
-from worker.worker import spawn
+from worker.loop import spawn
 
 
 class Relay:

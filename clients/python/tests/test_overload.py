@@ -129,6 +129,11 @@ class Connections(Queue):
             self.database.query("set local statement_timeout = 1; select pg_sleep(60)", [])
         self.assertEqual(self.pid(), pid)
 
+    def test_a_full_disk_closes_none(self):
+        pid = self.pid()
+        self.assertRaisesRegex(Exception, "disk_full", self.database.query, "do $$ begin raise disk_full; end $$", [])
+        self.assertEqual(self.pid(), pid)
+
     def test_a_failed_commit_does_not_fail_the_next_call(self):
         sql = "create temp table t (n int unique initially deferred); insert into t values (1), (1)"
         self.assertRaisesRegex(Exception, "duplicate key", self.database.query, sql, [])

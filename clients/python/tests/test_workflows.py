@@ -20,6 +20,7 @@ from worker.loop import Loop
 from worker.notices import warn_once
 from worker.store import DatabaseStore
 from worker.testing import Run, TestTask
+from worker.writer import Writer
 
 HOUR = 3600
 ENVELOPE = {
@@ -487,12 +488,13 @@ class StoredTask:
         self.db, self.loop = test.enterContext(closing(Database(test.config()))), Loop()
         test.addCleanup(self.loop.close, 1)
         self.parents, self.parts = (Lease(self.db, [name], name, lambda: None) for name in ("parent", "part"))
-        self.claimed = {}
+        self.claimed, self.writer = {}, test.enterContext(closing(Writer(self.db)))
 
     def run(self):
         self.db.call("run_now", {"task_ids": [self.id]})
         row, _ = self.parents.poll(1, False, None)
-        task = pgqueue.Task(row, self.test.namespace, "test", DatabaseStore(self.db, self.parents, row), self.loop)
+        store = DatabaseStore(self.db, self.writer, self.parents, row)
+        task = pgqueue.Task(row, self.test.namespace, "test", store, self.loop)
         status, error = task.run(self.handler)
         if isinstance(error, pgqueue.Snooze):
             steps = self.db.call("list_steps", {"task_id": self.id})
@@ -509,5 +511,5 @@ class StoredTask:
         if child.status == "FAILED":
             self.db.call("retry", {"task_id": child.task_id})
         self.claimed |= {row.id: row for row in self.parts.poll(9, False, None)}
-        store = DatabaseStore(self.db, self.parts, self.claimed[str(child.task_id)])
+        store = DatabaseStore(self.db, self.writer, self.parts, self.claimed[str(child.task_id)])
         store.record(json.dumps(result), error and ValueError(error))

@@ -3,6 +3,7 @@
 import math
 import random
 import threading
+from collections.abc import Iterator
 from time import monotonic
 
 FIRST_PAUSE = 0.25  # seconds
@@ -10,6 +11,14 @@ FIRST_PAUSE = 0.25  # seconds
 
 def jittered(seconds: float) -> float:
     return random.uniform(0.5, 1) * seconds
+
+
+def growing_pauses(longest: float) -> Iterator[float]:
+    """Yields the pauses between the repeats of a call."""
+    pause = 0.05
+    while True:
+        yield jittered(pause := min(pause, longest))
+        pause *= 2
 
 
 class Backoff:

@@ -11,8 +11,9 @@ from .drivers import IDLE, driver_of
 from .errors import sqlstate
 
 # DISCARD ALL would drop the plans of the queue's functions, and cannot share a message with the commit. In a message of
-# its own, a transaction pooler could send the reset to another session.
-RESET = """reset all; close all; reset session authorization; reset role; unlisten *;
+# its own, a transaction pooler could send the reset to another session. Some poolers refuse a message that has
+# both RESET and other statements, unless it is inside a block.
+RESET = """do $$ begin reset all; reset session authorization; reset role; end $$; close all; unlisten *;
     select pg_advisory_unlock_all(); discard temp; discard sequences; """
 ROLLED_BACK = "the transaction was rolled back after an earlier error"
 
@@ -49,8 +50,8 @@ class Connection:
         return running is not None and now >= running[0] + stretch * running[1]
 
     def survives(self, error: BaseException) -> bool:
-        """Whether the error is just a statement or lock timeout, which leaves the session usable."""
-        return sqlstate(error) in ("57014", "55P03") and is_idle(self.raw)
+        """Whether the error is just a timeout or a full disk, which leaves the session usable."""
+        return sqlstate(error) in ("57014", "55P03", "53100") and is_idle(self.raw)
 
     def commit(self, first: str) -> None:
         """In autocommit mode, it also undoes what was done to the session. Deferred triggers may take any time."""

@@ -19,8 +19,8 @@ NOT_LIBPQ = re.compile(
     "pool_(max_conns|min_conns|min_idle_conns|max_conn_(lifetime|lifetime_jitter|idle_time)|health_check_period"
     "|ping_timeout)|default_query_exec_mode|(statement|description)_cache_capacity|uselibpqcompat"
 )
-# libpq reports no SQLSTATE for a failure to connect. The last message is PgBouncer's.
-FULL = re.compile("too many (clients|connections)|remaining connection slots|no more connections")
+# libpq reports no SQLSTATE for a failure to connect. The last two messages are PgBouncer's and Supavisor's.
+FULL = re.compile("too many (clients|connections)|remaining connection slots|no more connections|[Mm]ax client conn")
 URL = re.compile(r"(postgres(?:ql)?://(?:[^@/]*@)?[^?]*)\??(.*)", re.DOTALL)
 KEYWORD = re.compile(r"(\w+)\s*=\s*(?:'(?:\\.|[^'\\])*'|(?:\\.|\S)*)")
 

@@ -8,11 +8,12 @@ from hashlib import sha256
 from time import monotonic
 from typing import Any, TypeVar
 
-from .backoff import jittered
+from .backoff import growing_pauses
 from .config import Config
 from .connection import Connection, is_idle
 from .drivers import load
 from .errors import is_transient, sqlstate
+from .gate import Gate
 from .lag import Lag
 from .pool import Pool
 from .session import numbered
@@ -20,10 +21,13 @@ from .times import interval
 
 log = logging.getLogger("pgqueue")
 T = TypeVar("T")
-SETUP = "set transaction isolation level read committed; set local statement_timeout = %s; "
+# Some poolers refuse a message that has both SET or RESET and other statements. SET TRANSACTION does not count.
+READ_COMMITTED = "set transaction isolation level read committed; "
+SETUP = READ_COMMITTED + "select pg_catalog.set_config('statement_timeout', %s, true)"
 # Otherwise each session would still plan the first five executions of a prepared statement.
-PLAN_ONCE = "set local plan_cache_mode = force_generic_plan; "
-OUTCOMES = "complete", "fail", "snooze"
+PLAN_ONCE = ", pg_catalog.set_config('plan_cache_mode', 'force_generic_plan', true)"
+OUTCOMES = "complete", "complete_many", "fail_many", "snooze"
+PREPARED = "poll", "complete_many", "fail_many"  # parsing and planning would be a third of their cost
 TIMED = "poll", "heartbeat", *OUTCOMES  # their round trips show whether the server is slow
 # The classes of SQLSTATE for a prepared statement that is missing, exists already, or no longer fits the schema.
 UNUSABLE_STATEMENT = "26", "42", "0A"
@@ -42,21 +46,25 @@ class Database:
         self.config = config
         self.timeout = config.lease / 3  # leaves time for a heartbeat after one call has hung
         self.retry_pause = min(1, config.lease / 10)
+        self.longest_pause = min(4, config.lease / 8)  # between the repeats of a call
         self.driver = load(config.driver)
         self.lag = Lag()
         self.pool = Pool(config, self.timeout, self.lag)
+        self._gate = Gate()
         self.direct = False  # whether the listener has found no sign of a pooler
 
     def close(self) -> None:
         self.pool.close()
 
     def query(self, sql: str, params: list[object], timeout: float | None = None) -> list[Any]:
-        """Runs one statement in its own transaction, in one round trip."""
-        with self.pool.connection() as connection:
+        """Runs one statement in its own transaction, in one round trip. Any number of threads may call it."""
+        with self._gate.passing(), self.pool.connection() as connection:
             return self._run(connection, sql, params, timeout or self.timeout)
 
-    def _run(self, connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
-        return connection.query(SETUP + sql, [interval(timeout * self.lag.stretch(self.timeout)), *params], timeout)
+    def _run(self, connection: Connection, sql: str, params: list[object], timeout: float, more: str = "") -> list[Any]:
+        """more continues the list of settings."""
+        limit = interval(timeout * self.lag.stretch(self.timeout))
+        return connection.query(f"{SETUP}{more}; {sql}", [limit, *params], timeout)
 
     def _run_prepared(self, connection: Connection, name: str, sql: str, params: list[object]) -> list[Any]:
         if self.direct and connection.prepared is not None:
@@ -65,7 +73,7 @@ class Database:
                 connection.prepared.add(name)  # even a rollback keeps it
                 execute = f"prepare {name} as {numbered(sql, params)}; {execute}"
             try:
-                return self._run(connection, PLAN_ONCE + execute, params, self.timeout)
+                return self._run(connection, execute, params, self.timeout, PLAN_ONCE)
             except self.driver.errors as error:
                 if not (sqlstate(error).startswith(UNUSABLE_STATEMENT) and is_idle(connection.raw)):
                     raise
@@ -73,19 +81,20 @@ class Database:
                 connection.prepared = None
         return self._run(connection, sql, params, self.timeout)
 
-    def persist(self, subject: str, call: Callable[[], T], seconds: float, stop: threading.Event | None = None) -> T:
-        """Repeats an idempotent call during an outage. stop ends the repeats, but not a call."""
-        give_up_at, pause = monotonic() + seconds, 0.05
+    def persist(
+        self, subject: str, call: Callable[[], T], until: Callable[[], float], stop: threading.Event | None = None
+    ) -> T:
+        """Repeats an idempotent call during an outage, up to the time that until returns. stop ends only a pause."""
+        pauses = growing_pauses(self.longest_pause)
         while True:
             try:
                 return call()
             except self.driver.errors as error:
-                if not is_transient(error) or monotonic() >= give_up_at:
+                if not is_transient(error) or (left := until() - monotonic()) <= 0:
                     raise
-                if (stop or threading.Event()).wait(jittered(pause)):
+                if (stop or threading.Event()).wait(min(next(pauses), left)) or self.pool.closed:
                     raise
                 log.warning("%s: retrying: %s", subject, error)
-                pause = min(2 * pause, 1)
 
     def statement(self, function: str, args: dict[str, object], columns: str = "*") -> tuple[str, list[object]]:
         """Builds a call of a pgqueue function, aliased r. Only the values of args may be untrusted."""
@@ -100,10 +109,13 @@ class Database:
     def call_on(
         self, connection: Connection, function: str, args: dict[str, object], columns: str, timeout: float | None = None
     ) -> list[Any]:
-        sql, params = self.statement(function, args, columns)
+        return self.run_on(connection, function, *self.statement(function, args, columns), timeout)
 
+    def run_on(
+        self, connection: Connection, function: str, sql: str, params: list[object], timeout: float | None = None
+    ) -> list[Any]:
         def run() -> list[Any]:
-            if function == "poll":  # parsing and planning its columns is a third of its cost
+            if function in PREPARED:
                 return self._run_prepared(connection, statement_name(function, sql), sql, params)
             return self._run(connection, sql, params, timeout or self.timeout)
 

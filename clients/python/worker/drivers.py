@@ -40,7 +40,7 @@ class Driver(ABC):
 
 
 class Psycopg2(Driver):
-    session_setup = "set datestyle = iso"
+    session_setup = "select pg_catalog.set_config('datestyle', 'iso', false)"
     after_commit = "begin"  # it does not notice, and sends another
 
     def __init__(self, name: str) -> None:

@@ -229,12 +229,15 @@ def sqlstate(error: BaseException) -> str:
 
 
 def is_transient(error: BaseException) -> bool:
-    """Whether a call failed because of an outage, a failover or a lock, and may succeed if repeated."""
+    """Whether a call has met an outage, which says nothing about the call: it may succeed if it is repeated."""
+    diag = getattr(error, "diag", None)
+    severity = diag.severity_nonlocalized if diag else getattr(error, "severity_en", None)  # the latter is asyncpg's
     if code := sqlstate(error):
-        return code.startswith(("08", "53", "57", "55P03", "25006", "25P03"))
-    return isinstance(error, OSError) or hasattr(error, "diag")  # a driver's error that the server did not send
+        return severity in ("FATAL", "PANIC") or code.startswith(("08", "53", "57", "58", "55P03", "25006"))
+    # There was no reply, unless the driver itself has refused the call.
+    return isinstance(error, OSError) or (bool(diag) and type(error).__name__ not in ("DataError", "ProgrammingError"))
 
 
 def is_bad_value(error: BaseException) -> bool:
     """Whether a value was rejected as invalid or too large."""
-    return isinstance(error, UnicodeError) or sqlstate(error).startswith(("22", "54"))
+    return isinstance(error, UnicodeError) or (sqlstate(error).startswith(("22", "54")) and not is_transient(error))

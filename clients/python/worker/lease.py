@@ -43,7 +43,9 @@ class Lease:
         self.worker = f"{socket.gethostname()}:{os.getpid()}"
         self.retired = False  # the server may disagree about its tasks, so it takes no more
         self._retired_at = float("-inf")
-        self.unfinished = False  # a shutdown has stopped a task, which close() must hand back
+        # The IDs and lease numbers of runs that have ended without an outcome. They have started, so they are no
+        # orphans: close() returns them to the queue.
+        self.unfinished: list[tuple[str, int]] = []
         self.listening = False  # notifications on the lease's channel reach the worker
         self._announced: bool | None = False  # whether the last poll has said that it listens; None if that failed
         self.called = False  # a task has woken this worker and no other, so it must claim the task or pass it on
@@ -71,6 +73,9 @@ class Lease:
         if monotonic() >= self.expires_at:
             self._lost = True
         return not self._lost
+
+    def held_until(self) -> float:
+        return self.expires_at if self.held() else float("-inf")
 
     def current(self) -> bool:
         """Whether the worker may claim under this lease."""
@@ -119,6 +124,7 @@ class Lease:
         sent = monotonic()
         args: dict[str, object] = {"lease_id": self.id}
         if running is not None:
+            running = running + self.unfinished
             args |= {"task_ids": array(i for i, _ in running), "lease_numbers": array(n for _, n in running)}
         [row] = self._db.call_on(connection, "heartbeat", args, HEARTBEAT_COLUMNS, timeout)
         with self._lock:

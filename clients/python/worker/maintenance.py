@@ -2,7 +2,7 @@
 
 import logging
 import random
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from threading import Event, Lock
 from time import monotonic
 from uuid import uuid4
@@ -30,8 +30,8 @@ def log_warnings(overdue: Iterable[str]) -> None:
 class Maintenance:
     """Runs the jobs that the database gives to this worker, and stands by for the others."""
 
-    def __init__(self, db: Database, done: Event) -> None:
-        self._db, self._done = db, done
+    def __init__(self, db: Database, done: Event, may_reap: Callable[[], bool] = lambda: True) -> None:
+        self._db, self._done, self._may_reap = db, done, may_reap
         self._runner = str(uuid4())
         self._overdue = {job: Event() for job in JOBS}
         self._reported_at = monotonic() - STALE
@@ -64,6 +64,9 @@ class Maintenance:
         pause: float | None = None
         timeout = self._db.timeout
         while not self._wait(job, pause):
+            if job == "reap" and not self._may_reap():
+                pause = self._db.retry_pause
+                continue
             try:
                 [row] = self._db.query(sql, params, timeout)
                 log_lost(row.lost)

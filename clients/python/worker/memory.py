@@ -16,8 +16,8 @@ from .drivers import Cursor
 from .errors import Discard, InvalidArgumentError, Snooze, Stopped
 from .lent_transaction import LentTransaction
 from .session import Operation
-from .store import Recorded
 from .values import dumps, loads
+from .writer import Recorded
 
 
 @dataclass

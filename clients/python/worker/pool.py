@@ -23,7 +23,7 @@ class Pool:
         self._idle: list[Connection] = []  # the most recently used is last
         self._calls = 0  # those that have a connection, or are opening one
         self._waiting: deque[object] = deque()  # a ticket for each call that waits for one of those
-        self._closed = False
+        self.closed = False
         self._changed = threading.Condition()
         self.trusted_since = -math.inf  # a connection without a later reply may lead to a server that is gone
 
@@ -102,7 +102,7 @@ class Pool:
             while (lag := self._lag.known()) or self._connector.backoff.active():
                 if self._waiting[0] is ticket and (self._idle or not self._calls):
                     break
-                if self._closed or monotonic() - started >= min(patience(lag), limit):
+                if self.closed or monotonic() - started >= min(patience(lag), limit):
                     break
                 self._changed.wait(TICK)
             return self._idle.pop() if self._idle else None
@@ -132,7 +132,7 @@ class Pool:
 
     def release(self, connection: Connection) -> None:
         with self._changed:
-            if connection.interrupted or self._closed:
+            if connection.interrupted or self.closed:
                 connection.close()
             else:
                 connection.released_at = monotonic()
@@ -142,7 +142,7 @@ class Pool:
     def close(self) -> None:
         """Also interrupts the connections in use, which their threads then close."""
         with self._changed:
-            self._closed = True
+            self.closed = True
             self._close_idle()
             for connection in self._open:
                 connection.interrupt()

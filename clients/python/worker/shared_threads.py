@@ -72,8 +72,14 @@ class Owner:
         self._idle: list[Held] = []  # between calls; the most recently used is last
         self._ended = False
         self._lock = threading.RLock()  # the garbage collector can submit a call while it is held
-        # It replaces asgiref's one thread, where a call could wait for the lock of a task that is queued behind it.
-        self.sensitive_thread = ThreadPoolExecutor(1) if sessions else None
+        self._sensitive_thread: ThreadPoolExecutor | None = None
+
+    def sensitive_thread(self) -> ThreadPoolExecutor | None:
+        """Replaces asgiref's one thread, where a call could wait for the lock of a task that is queued behind it."""
+        with self._lock:
+            if self._sessions and not (self._sensitive_thread or self._ended):
+                self._sensitive_thread = ThreadPoolExecutor(1)
+            return self._sensitive_thread
 
     def prepare(self, connection: Any, may_use_pool: bool = False) -> Any:
         """Returns the connection to use in place of a new one."""
@@ -118,12 +124,19 @@ class Owner:
     def end(self, check: Callable[[list[Any]], T | None] = lambda _: None) -> T | None:
         """Releases the connections of its calls, and returns what check has found on them."""
         with self._lock:
-            self._ended, self.sensitive_thread, idle, self._idle = True, None, self._idle, []
+            self._ended, self._sensitive_thread, idle, self._idle = True, None, self._idle, []
         found = None
         for held in idle:
             found = check(connected(held.connections.values())) or found
             self.release(held.connections)
         return found
+
+    def end_if_unused(self) -> bool:
+        """Ends it unless there are connections to release, which would block."""
+        with self._lock:
+            if not self._idle:
+                self.end()
+            return self._ended
 
     def _take(self, key: Kind | threading.Thread) -> Held:
         with self._lock:
@@ -161,6 +174,11 @@ def surplus(idle: list[Held]) -> list[Held]:
     return [held for held in unused if held is not oldest[held.key] or held.has_lost_its_thread()]
 
 
+def set_owner(owner: Owner) -> None:
+    """For the rest of the current asyncio task. The caller must end the owner."""
+    _current.set(owner)
+
+
 @contextmanager
 def owning(owner: Owner) -> Iterator[None]:
     token = _current.set(owner)
@@ -172,9 +190,8 @@ def owning(owner: Owner) -> Iterator[None]:
 
 
 @contextmanager
-def task_connections(sessions: KeptSessions) -> Iterator[None]:
+def task_connections(owner: Owner) -> Iterator[None]:
     """Surrounds a task in its own thread."""
-    owner = Owner(sessions)
     if uses_django():
         replace_connections({})  # the worker has looked them up to patch their classes
     try:

@@ -4,32 +4,32 @@ import logging
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from time import sleep
+from queue import SimpleQueue
 from typing import Any, Protocol, TypeVar
 
 from . import branch
-from .backoff import jittered
-from .child import Status
 from .cleanup import uncommitted_writes
 from .completion import complete_in, session_of
 from .connection import RESET, Connection, is_idle
-from .database import Database
+from .database import READ_COMMITTED, Database
 from .drivers import IDLE, Cursor
-from .errors import Stopped, is_bad_value, translate
+from .errors import Stopped, Timeout, is_transient, translate
+from .lazy import lazy
 from .lease import Lease
 from .lent_transaction import HOLD, LentTransaction, lent_transaction
-from .outcome import UnstorableResult, outcome
 from .patches.loans import Loan, check_free, has_ended, lend
 from .session import Operation
 from .times import interval
+from .writer import Pending, Recorded, Writer
 
 log = logging.getLogger("pgqueue")
 T = TypeVar("T")
-Recorded = tuple[Status, BaseException | None]  # the task's new status, and the error that was stored
 # The timeout releases guard's lock if this host disappears.
-SETUP = f"""set transaction isolation level read committed; {HOLD};
+SETUP = f"""{HOLD};
     select pg_backend_pid() as pid, to_json(now()) #>> '{{}}' as started,
         set_config('idle_in_transaction_session_timeout', %s, true)"""
+# Some poolers themselves answer a message that starts with BEGIN. Here BEGIN continues the message's transaction.
+BEGIN = f"{READ_COMMITTED}begin; {SETUP}"
 OTHER_TRANSACTION = "inside a transaction of the task, complete needs that one"  # another would wait for its lock
 
 
@@ -59,14 +59,18 @@ class Store(Protocol):
 class DatabaseStore:
     """Uses the worker's own connections, so no call waits for a pool of the application."""
 
-    def __init__(self, db: Database, lease: Lease, row: Any) -> None:
-        self._db, self._lease, self._id = db, lease, row.id
+    def __init__(self, db: Database, writer: Writer, lease: Lease, row: Any) -> None:
+        self._db, self._writer, self._lease, self._id = db, writer, lease, row.id
+        self._run = row.id, row.lease_number
         self._key: dict[str, object] = {"task_id": row.id, "lease_number": row.lease_number}
         self._reason: Stopped | None = None
-        self._stopped = threading.Event()
         self._lock = threading.Lock()
         self._connections: dict[Connection, branch.Branch] = {}  # open transactions
         self._reserved: dict[Connection, Loan] | None = {}  # the handler still refers to them. None after close()
+
+    @lazy
+    def _stopped(self) -> threading.Event:
+        return threading.Event()
 
     def stop(self, reason: Stopped) -> None:
         with self._lock:
@@ -160,13 +164,23 @@ class DatabaseStore:
             if connection:
                 check_free(connection.raw, self._db.timeout)
                 return connection.query(sql, params, self._db.timeout)[0]
-            return self._persist(lambda: self._db.query(sql, params))[0]
+            return self._persist(lambda: self._db.query(sql, params), saving=function == "save_step")[0]
         except self._db.driver.errors as error:
             raise translate(error)  # noqa: B904 (translate sets the cause)
 
-    def _persist(self, call: Callable[[], T]) -> T:
-        """Outlasts a short outage. It makes one call even after a stop, so a step that has run is still saved."""
-        return self._db.persist(f"task {self._id}", call, self._db.config.lease, self._stopped)
+    def _persist(self, call: Callable[[], T], saving: bool = False) -> T:
+        """Outlasts an outage for as long as the lease is held, or until the task is stopped.
+
+        It makes one call even after a stop. The save of a step also outlasts a timeout, or the next attempt would
+        repeat the step.
+        """
+        subject, until = f"task {self._id}", self._lease.held_until
+        try:
+            return self._db.persist(subject, call, until, self._stopped)
+        except self._db.driver.errors as error:
+            if not (saving and is_transient(error) and isinstance(self._reason, Timeout)):
+                raise
+        return self._db.persist(subject, call, until)
 
     def _begin(self) -> tuple[Connection, Loan, Any]:
         def begin() -> tuple[Connection, Loan, Any]:
@@ -174,7 +188,7 @@ class DatabaseStore:
                 reserved, loan = self._reserved.popitem() if self._reserved else (None, None)
             params: list[object] = [interval(self._db.config.lease)]
             with self._db.pool.taking(reserved) as connection:
-                [backend] = connection.query("begin; " + SETUP, params, self._db.timeout)
+                [backend] = connection.query(BEGIN, params, self._db.timeout)
             return connection, loan or lend(connection.raw), backend
 
         return self._persist(begin)
@@ -203,22 +217,10 @@ class DatabaseStore:
         threading.Thread(target=terminate, daemon=True).start()  # an outage must not make the handler look stuck
 
     def record(self, result: str | None, error: BaseException | None) -> Recorded | None:
-        """Retrying is safe: lease_number makes a repeated write a no-op."""
-        errors: tuple[type[Exception], ...] = (*self._db.driver.errors, UnicodeError)
-        if error is None:
-            error = uncommitted_writes()
-        while True:
-            function, args = outcome(result, error)
-            try:
-                [row] = self._db.call(function, self._key | args, "result as r, status" if function == "fail" else "r")
-                if row.r == "OK":
-                    return row.status if function == "fail" else "SUCCESSFUL" if error is None else "READY", error
-                log.warning("task %s: the attempt had already ended", self._id)
-                return None
-            except errors as rejection:
-                log.warning("task %s: %s: %s", self._id, function, rejection)
-                if is_bad_value(rejection):  # such as an oversized result
-                    error = UnstorableResult("the handler", rejection) if error is None else rejection
-            if not self._lease.held():
-                return None
-            sleep(jittered(0.5))
+        answer: SimpleQueue[Recorded | None] = SimpleQueue()
+        self.submit(result, uncommitted_writes() if error is None else error, answer.put)
+        return answer.get()
+
+    def submit(self, result: str | None, error: BaseException | None, done: Callable[[Recorded | None], None]) -> None:
+        """Does not wait. done gets what record would return."""
+        self._writer.add(Pending(self._run, result, error, done))

@@ -16,8 +16,9 @@ from ..loop import Loop
 from ..outcome import UnstorableResult, outcome
 from ..patches.django_commit import check_intact, is_broken
 from ..session import Operation, fetch
-from ..store import OTHER_TRANSACTION, Recorded
+from ..store import OTHER_TRANSACTION
 from ..task import Task
+from ..writer import Recorded
 from .backend import PgqueueBackend, get_backend
 from .compat import TaskResult
 from .results import read_attempts
