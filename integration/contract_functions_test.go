@@ -140,17 +140,17 @@ var bodyRules = map[string]string{
 			and not exists (select from function g -- the body that it shares with rollbacks
 				where g.name in ('_declare_type', '_declare_scope') and f.prosrc ~ format('pgqueue\.%s\(', g.name)
 					and g.prosrc ~ format('pgqueue\._audit\(\w+, ''%s''', f.name))
-			and not (f.name = 'discard_many' and f.prosrc ~ 'pgqueue\._audit\(') -- as cancel or discard, in the entry of its bulk action
+			and not (f.name in ('discard_many', 'retry_many') and f.prosrc ~ 'pgqueue\._audit\(') -- as the single call, in the entry of its bulk action
 			and f.name not in ('renew_grants', 'distribute') -- they change no task, setting or grant`,
 	"the audit log is append-only, except for pruning": FunctionsSQL + `
 		select f.signature from function f
 		where f.prosrc ~ 'update pgqueue\.audit_' or f.prosrc ~ 'delete from pgqueue\.audit_(part|task)' and f.name <> '_apply_by_ctid'`,
-	"only _revive revives a task": FunctionsSQL + `
-		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name <> '_revive'`,
+	"only _revive and retry_many revive a task": FunctionsSQL + `
+		select f.signature from function f where f.prosrc ~ '\mfinished_at = null' and f.name not in ('_revive', 'retry_many')`,
 	"deleted tasks are passed to _on_deleted": FunctionsSQL + `
 		select f.signature from function f
 		where f.prosrc ~ 'delete from pgqueue\.task(_live|_history)? ' and f.prosrc !~ 'pgqueue\._on_deleted\('
-			and f.name not in ('delete_namespace', '_archive', '_reopen', '_pin_shard')`,
+			and f.name not in ('delete_namespace', '_archive', '_reopen_locked', '_pin_shard')`,
 	"only _now reads a clock": FunctionsSQL + `
 		select f.signature from function f
 		where f.name <> '_now' and f.prosrc ~* '\m(now\(\)|(clock|statement|transaction)_timestamp\(|current_(timestamp|time|date)|localtime)'`,

@@ -141,7 +141,9 @@ func (c *Client) EditTask(ctx context.Context, id TaskID, edit PayloadEdit) (cha
 // ExplainEdits tells whether [Client.EditTask] would accept the new payload, for up to 10,000 tasks. The results are in the order of ids,
 // and unknown IDs are skipped. See pgqueue.explain_edits.
 func (c *Client) ExplainEdits(ctx context.Context, ids []TaskID, edit PayloadEdit) ([]EditExplanation, error) {
-	refuse := func(e *EditExplanation, why string) { e.Unchanged, e.Refusal = false, &why }
+	refuse := func(e *EditExplanation, message, reason string) {
+		e.Unchanged, e.Refusal, e.Reason = false, &message, &reason
+	}
 	return explainEdit(ctx, c, ids, edit, refuse, func(db gen.DB, ids []TaskID, stored PayloadEdit) ([]EditExplanation, error) {
 		return gen.ExplainEdits(ctx, db, gen.ExplainEditsParams{
 			TaskIDs: ids, Payload: stored.Payload, Patch: stored.Patch, MergePatch: stored.MergePatch, Namespace: &c.namespace,

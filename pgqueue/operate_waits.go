@@ -35,6 +35,18 @@ func (c *Client) WaitNodes(ctx context.Context, ids []TaskID) ([]WaitNode, error
 	})
 }
 
+// DiscardUnrelated is [Client.DiscardMany] for the tasks in these statuses (READY, FAILED or LOST) whose order does not matter. It skips
+// locked tasks; see the argument unrelated_statuses of pgqueue.discard_many.
+func (c *Client) DiscardUnrelated(ctx context.Context, ids []TaskID, statuses []TaskStatus, cancel bool) ([]TaskID, error) {
+	names := make([]string, len(statuses))
+	for i, status := range statuses {
+		names[i] = string(status)
+	}
+	return auditedCall(ctx, c, func(db gen.DB) ([]TaskID, error) {
+		return gen.DiscardMany(ctx, db, gen.DiscardManyParams{TaskIDs: ids, Cancel: &cancel, UnrelatedStatuses: names, Namespace: &c.namespace})
+	})
+}
+
 // DiscardMany discards those of the tasks that are READY in one transaction, so that none is released by the end of another, and returns
 // their IDs. With cancel, they are recorded as cancelled.
 func (c *Client) DiscardMany(ctx context.Context, ids []TaskID, cancel bool) ([]TaskID, error) {

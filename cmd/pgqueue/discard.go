@@ -39,10 +39,8 @@ children alone, unless --name selects them.`,
 }
 
 // findDuplicates is findAll for the filter --duplicates. The limit applies to the duplicates, which are often the oldest matches.
-func (s *selection) findDuplicates(
-	ctx context.Context, c *pgqueue.Client, action bulk.Action, filter pgqueue.TaskFilter, limit int,
-) ([]pgqueue.TaskID, error) {
-	found, err := s.app.findAll(ctx, c, filter, 0)
+func (s *selection) findDuplicates(ctx context.Context, c *pgqueue.Client, action bulk.Action, limit int) ([]pgqueue.TaskID, error) {
+	found, err := s.findWithinLimit(ctx, c, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -73,7 +73,16 @@ func (a *app) search(ctx context.Context, c *pgqueue.Client, filter pgqueue.Task
 }
 
 // findAll returns the IDs of up to limit matching tasks, or of all if limit is 0. It prints a note if it finds none or reaches limit.
-func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) (ids []pgqueue.TaskID, err error) {
+func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) ([]pgqueue.TaskID, error) {
+	ids, err := a.findUpTo(ctx, c, filter, limit)
+	if len(ids) > 0 && len(ids) == limit {
+		a.note(fmt.Sprintf("the search stopped at the newest %d; more tasks may match", len(ids)))
+	}
+	return ids, err
+}
+
+// findUpTo is findAll without the note on the limit.
+func (a *app) findUpTo(ctx context.Context, c *pgqueue.Client, filter pgqueue.TaskFilter, limit int) (ids []pgqueue.TaskID, err error) {
 	err = a.search(ctx, c, filter, limit, func(found []pgqueue.TaskID) error {
 		ids = append(ids, found...)
 		return nil
@@ -83,8 +92,6 @@ func (a *app) findAll(ctx context.Context, c *pgqueue.Client, filter pgqueue.Tas
 		return nil, err
 	case len(ids) == 0:
 		a.noMatch(filter)
-	case len(ids) == limit:
-		a.note(fmt.Sprintf("the search stopped at the newest %d; more tasks may match", len(ids)))
 	}
 	return ids, nil
 }

@@ -63,6 +63,7 @@ func wakingCalls() []wakingCall {
 		{suspended, "delete_step(<x>, 'go')"},
 
 		{failed, "retry(<x>)"},
+		{failed, "retry_many(array[<x>])"},
 		{failed, "copy_task(<x>)"},
 		{failed, `replace_originals(jsonb_build_array('{"task_name": "x", "queue": "q"}' || jsonb_build_object('origin', jsonb_build_object('id', <x>))))`},
 		{then(member, "run default", "fail(<first>, 1, 'boom')"), "retry(<x>, ignore_members => true)"},

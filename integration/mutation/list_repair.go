@@ -68,6 +68,31 @@ var repairs = []Mutation{
 		Tests: "TestQ56_Model",
 	},
 	{
+		Name:  "set-based retry of duplicates",
+		Edits: []Edit{{"retry_many", "retry_many.skip_duplicates is not false", "false"}},
+		Tests: "TestQ38_SetBasedCallsEqualSingleCalls",
+	},
+	{
+		Name:  "set-based retry keeps the keys of skipped tasks",
+		Edits: []Edit{{"retry_many", "v_unused.ids is not null", "false"}},
+		Tests: "TestQ38_SetBasedCallsEqualSingleCalls",
+	},
+	{
+		Name:  "set-based retry of members",
+		Edits: []Edit{{"_simple_retries", "where u.id not in (select unnest(v_related))", ""}},
+		Tests: "TestQ38_SetBasedCallsEqualSingleCalls",
+	},
+	{
+		Name:  "set-based discard loses uncounted outcomes",
+		Edits: []Edit{{"discard_many", "v_namespace, v_finished, null", "v_namespace, null, null"}},
+		Tests: "TestQ38_SetBasedCallsEqualSingleCalls",
+	},
+	{
+		Name:  "archived tasks stay counted as FAILED",
+		Edits: []Edit{{"_discard_archived", "(g.status, -g.tasks)", "(g.status, 0)"}},
+		Tests: "TestQ38_SetBasedCallsEqualSingleCalls",
+	},
+	{
 		Name:  "bulk retry of the oldest task of a key",
 		Edits: []Edit{{"_newer_requests", "r.payload_time desc, r.id desc", "r.payload_time, r.id"}},
 		Tests: "TestQ56_Model",

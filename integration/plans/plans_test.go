@@ -104,6 +104,7 @@ var scans = map[string]scan{
 	"explain_duplicates":      {2, "searches the leased tasks for those that await archiving"},
 	"list_duplicates":         {2, "as explain_duplicates"},
 	"list_retryable":          {2, "as explain_duplicates"},
+	"retry_many":              {2, "as explain_duplicates"},
 	"explain_copies":          {2, "as explain_duplicates, with resolve"},
 	"find_tasks":              {12, "searches in steps until its time limit"},
 	"release_stale":           {3, "checks 10,000 keys"},

@@ -2,6 +2,7 @@ package pgqueueui
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
@@ -17,9 +18,11 @@ func (s *Handler) find(b *bulkAction) {
 }
 
 func (s *Handler) findAndPreview(ctx context.Context, b *bulkAction) error {
-	ids, err := bulk.Find(ctx, s.client, b.filter, 0, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
+	ids, err := bulk.Find(ctx, s.client, b.filter, bulk.MaxTasks+1, func(page bulk.Page) { b.locked(func() { b.Count = page.Total }) })
 	if err != nil {
 		return err
+	} else if len(ids) > bulk.MaxTasks {
+		return fmt.Errorf("%w. Search for one period at a time, oldest first", bulk.ErrTooMany)
 	}
 	unconfirmed, err := b.unconfirmed(false)
 	if err != nil {

@@ -1,6 +1,8 @@
 """The warnings, refusals and order of retry, cancel and run now, in the admin and the commands."""
 
+import json
 import random
+import re
 from contextlib import suppress
 from io import StringIO
 from typing import Any
@@ -9,6 +11,8 @@ from admin_support import TASKS, AdminCase, batch, end, enqueue, expire, item, m
 from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TestCase
+from pgqueue.django.actions import RetryExceptDuplicates
+from pgqueue.django.backend import get_backend
 from shop import tasks
 from support import sql
 
@@ -273,6 +277,29 @@ class Previews(AdminCase):
 
 
 class Order(TestCase):
+    def test_unrelated_tasks_share_a_call(self) -> None:
+        ids, calls = [end(enqueue(active_key=key)) for key in "ab"] + [enqueue(active_key="c")], []
+
+        def watch(execute: Any, statement: str, *rest: Any) -> Any:
+            calls.extend(re.findall(r"pgqueue\.((?:cancel|discard|retry)\w*)\(", statement))
+            return execute(statement, *rest)
+
+        with connection.execute_wrapper(watch):
+            manage("pgqueue_cancel", *ids)
+            self.assertEqual(set(map(status, ids)), {"DISCARDED"})
+            manage("pgqueue_retry", "--skip-duplicates", *ids)
+        self.assertEqual((calls, set(map(status, ids))), (["discard_many", "discard_many", "retry_many"], {"READY"}))
+        actions = sql("select jsonb_object_agg(action, count)::text from pgqueue.list_audit()")
+        self.assertEqual(json.loads(actions), {"cancel": 1, "discard": 2, "retry": 3})
+
+    def test_retry_skips_what_has_been_done_since_the_check(self) -> None:
+        ids = [end(enqueue(active_key="a")), end(enqueue(active_key="b", sequence_key="s"))]
+        action = RetryExceptDuplicates(get_backend("default"), ids)
+        self.assertEqual(action.refusals, {})
+        for key in "ab":
+            end(enqueue(active_key=key), SUCCEED)
+        self.assertEqual([outcome.done for outcome in action.perform("ada", "")], [False, False])
+
     def test_cancel_releases_no_selected_task(self) -> None:
         head, *behind = batch(*[item(sequence_key="a")] * 3)
         holder = enqueue("latest", active_key="k", on_duplicate="LATEST", max_attempts=2)

@@ -56,9 +56,9 @@ begin
 		r.requested_at := (p_original #>> '{origin,requested_at}')::timestamptz + {{ template "lead of a correction" }};
 	end if;
 	if (r.refusal).error_code is null and r.expires_at <= p_now then
-		r.refusal := pgqueue._error_receipt('PQ009',
-			format('invalid state: cannot copy task %s, the copy would have expired at %s', p_task_id, date_trunc('second', r.expires_at)),
-			jsonb_build_object('task_id', p_task_id, 'expires_at', r.expires_at));
+		r.refusal := pgqueue._refuse_repair('PQ009', 'copy', p_task_id,
+			format('the copy would have expired at %s', date_trunc('second', r.expires_at)),
+			jsonb_build_object('expires_at', r.expires_at));
 	end if;
 	return r;
 end

@@ -8,13 +8,11 @@ stable
 as $$
 begin
 	if p_patch is not null and jsonb_typeof(p_old) <> 'object' then
-		refusal := pgqueue._error_receipt('22023',
-			format('cannot patch task %s, its payload is a JSON %s', p_task_id, jsonb_typeof(p_old)));
+		refusal := pgqueue._refuse_repair('22023', 'patch', p_task_id, 'its payload is a JSON ' || jsonb_typeof(p_old), '{}');
 	elsif p_old ? {{ template "envelope mark" }} and pgqueue._envelope_key(p_old) is not null
 			and (coalesce(p_patch, p_merge) <> '{}' or p_payload is not null and pgqueue._envelope_key(p_payload) is null) then
-		refusal := pgqueue._error_receipt('PQ009',
-			format('invalid state: the payload of task %s is encoded, so only a client with a codec can change it', p_task_id),
-			jsonb_build_object('task_id', p_task_id, 'cause', 'codec'));
+		refusal := pgqueue._refuse_repair('PQ009', 'edit', p_task_id,
+			'its payload is encoded, so only a client with a codec can change it', '{"cause": "codec"}');
 	end if;
 	payload := coalesce(p_payload, p_old || p_patch, pgqueue._merge_patch(p_old, p_merge), p_old);
 end

@@ -23,7 +23,9 @@ declare
 	v_compared uuid[];
 	v_holders text[]; -- arrays as text, because their lengths differ
 begin
-	select array_agg(c.original_id), array_agg((c.request).refusal.error_message), array_agg((c.request).sequence_key),
+	select array_agg(c.original_id),
+		array_agg(coalesce((c.request).refusal.error_detail ->> 'reason', (c.request).refusal.error_message)),
+		array_agg((c.request).sequence_key),
 		array_agg((c.request).lock_key), array_agg(case when not c.same_window then (c.request).window_hash end),
 		array_agg(c.import_window), array_agg((c.request).on_duplicate = 'LATEST' or (c.request).requested_at is not null),
 		array_agg((c.request).requested_at)

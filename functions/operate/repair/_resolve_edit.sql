@@ -26,9 +26,7 @@ begin
 		v_key := pgqueue._changed_key(p_request, p_type, payload);
 	end if;
 	if v_key is not null then
-		refusal := pgqueue._error_receipt('PQ009',
-			format('invalid state: cannot edit task %s, the new payload would change its %s', p_task_id, v_key),
-			jsonb_build_object('task_id', p_task_id, 'cause', 'key'));
+		refusal := pgqueue._refuse_repair('PQ009', 'edit', p_task_id, 'the new payload would change its ' || v_key, '{"cause": "key"}');
 	end if;
 end
 $$;

@@ -25,7 +25,8 @@ begin
 	end if;
 	select d.names, d.types into v_names, v_types from pgqueue._types_of_tasks(v_namespace, explain_edits.task_ids, null) d;
 	return query
-	select t.id, e.payload is null and (e.refusal).error_code is null, (e.refusal).error_message
+	select t.id, e.payload is null and (e.refusal).error_code is null, (e.refusal).error_message,
+		coalesce((e.refusal).error_detail ->> 'reason', (e.refusal).error_message)
 	from pgqueue._task_requests(v_namespace, explain_edits.task_ids, v_now) with ordinality t (id, request, ordinal)
 	cross join lateral pgqueue._resolve_edit(v_namespace, t.id, t.request, v_types[array_position(v_names, t.request ->> 'task_name')],
 		explain_edits.payload, explain_edits.patch, explain_edits.merge_patch) e

@@ -104,9 +104,7 @@ begin
 	if v_tasks.ids is null then
 		return;
 	end if;
-	select array_agg(k.hash order by t.ordinal) into v_hashes
-	from unnest(v_tasks.ids, v_tasks.names, v_tasks.keys, v_tasks.hashes) with ordinality t (id, name, key, hash, ordinal)
-	cross join lateral pgqueue._spelling_for_retry(p_namespace, t.id, t.name, t.key, t.hash) k;
+	v_hashes := pgqueue._hashes_for_retry(p_namespace, v_tasks.ids, v_tasks.names, v_tasks.keys, v_tasks.hashes);
 	if p_holders_only then
 		return query
 		select t.id, t.hash, holder.id, null::uuid, null::boolean, null::text, null::text

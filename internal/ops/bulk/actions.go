@@ -52,12 +52,17 @@ func Retry(options pgqueue.RetryOptions) Action {
 			}
 		}
 		p.Warnings = Warnings{
-			Superseded: risks.Superseded, Dependent: risks.Dependent, Compensated: risks.Compensated, Withdrawn: risks.Withdrawn, Expired: risks.Expired,
-			Duplicates: p.Warnings.Duplicates,
+			Superseded: len(risks.SupersededBy), Dependent: risks.Dependent, Compensated: risks.Compensated, Withdrawn: risks.Withdrawn,
+			Expired: risks.Expired, Duplicates: p.Warnings.Duplicates,
 		}
 		stays := func(id pgqueue.TaskID) bool { return p.refused(id) || p.SkipReason(id) != "" }
 		p.refusal = func(_ context.Context, t pgqueue.TaskSummary) (string, error) {
 			return cmp.Or(statusRefusal(from, t), plan.Refusal(t.ID, stays), p.SkipReason(t.ID)), nil
+		}
+		if p.superseded = plan.SupersededBy; options == (pgqueue.RetryOptions{}) {
+			p.many = &setBased{status: pgqueue.Ready, call: func(ctx context.Context, ids []pgqueue.TaskID) ([]pgqueue.TaskID, error) {
+				return p.client.RetryMany(ctx, ids, !p.action.SkipDuplicates)
+			}}
 		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			r, err := plan.Do(ctx, id, p.reviving.Peers)
@@ -65,7 +70,7 @@ func Retry(options pgqueue.RetryOptions) Action {
 				r.KeyHolderID = p.keyed[id].HolderID
 			}
 			return Result{
-				Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor, SupersededBy: r.SupersededBy,
+				Status: pgqueue.Ready, KeyHolderID: r.KeyHolderID, WaitingTasks: r.WaitingTasks, WaitsFor: r.WaitsFor, SupersededBy: p.superseded[id],
 			}, err
 		})
 		return nil
@@ -127,6 +132,7 @@ func Discard() Action {
 			}
 			return statusRefusal(from, t), nil
 		}
+		p.many = p.discardUnrelated(from...)
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			return Result{Status: pgqueue.Discarded}, p.client.Discard(ctx, id)
 		})
@@ -139,7 +145,9 @@ func Discard() Action {
 func Cancel(force bool) Action {
 	from := statuses(pgqueue.Ready, pgqueue.Running)
 	return Action{From: from, Default: from, effect: ends, plan: func(_ context.Context, p *Plan) error {
-		p.cancels = true
+		if p.cancels = true; !force { // only a single call records force in the audit log
+			p.many = p.discardUnrelated(pgqueue.Ready)
+		}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			if force {
 				return Result{Status: pgqueue.Discarded}, p.client.ForceCancel(ctx, id)

@@ -39,9 +39,6 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	if err := p.action.Check(ctx, p.client); err != nil {
 		return Totals{}, err
 	}
-	if err := p.schedule(ctx); err != nil {
-		return Totals{}, err
-	}
 	calls, cancel := context.WithCancel(pgqueue.WithBulkAction(context.WithoutCancel(ctx), p.auditedSelection(o.Selection)))
 	defer cancel()
 	if o.Filter != nil {
@@ -53,6 +50,16 @@ func (p *Plan) Apply(ctx context.Context, o Options) (Totals, error) {
 	}
 	p.seen = o.Seen
 	r := &run{plan: p, options: o}
+	rest := r.changeUnrelated(ctx, calls)
+	if r.err != nil || len(rest) == 0 {
+		return r.totals, r.err
+	}
+	if err := p.recheckDuplicates(ctx, rest); err != nil {
+		return r.totals, err
+	}
+	if err := p.schedule(ctx, rest); err != nil {
+		return r.totals, err
+	}
 	r.changeWaiting(ctx, calls)
 	for i, round := range p.rounds {
 		for _, cycle := range p.cycles[i] {

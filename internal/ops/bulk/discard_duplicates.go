@@ -14,7 +14,7 @@ const notDuplicateReason = "it is not a duplicate that is safe to discard"
 // DiscardDuplicates discards the tasks that [pgqueue.Client.ListDuplicates] returns, and skips any others.
 //
 // The task that replaces a duplicate may be cancelled while the operator reads the preview, so Apply lists the duplicates again. The database
-// would also discard a duplicate that someone has retried since then, so Apply reads each task's status just before its call.
+// would also discard a duplicate that someone has retried since then, so Apply reads each task's status just before a single call.
 func DiscardDuplicates() Action {
 	from := statuses(pgqueue.Failed, pgqueue.Lost)
 	return Action{From: from, Default: from, effect: ends, onlyDuplicates: true, plan: func(_ context.Context, p *Plan) error {
@@ -22,6 +22,18 @@ func DiscardDuplicates() Action {
 		if !p.action.JustSelected {
 			p.refusal, confirmed = p.duplicateRefusal(), p.duplicateRefusal()
 		}
+		p.many = &setBased{status: pgqueue.Discarded, call: func(ctx context.Context, ids []pgqueue.TaskID) ([]pgqueue.TaskID, error) {
+			var listed []pgqueue.TaskID
+			for _, id := range ids {
+				// The call itself checks the status.
+				if reason, err := confirmed(ctx, pgqueue.TaskSummary{ID: id, Status: pgqueue.Failed}); err != nil {
+					return nil, err
+				} else if reason == "" {
+					listed = append(listed, id)
+				}
+			}
+			return p.client.DiscardUnrelated(ctx, listed, from, false)
+		}}
 		p.each(func(ctx context.Context, id pgqueue.TaskID) (Result, error) {
 			tasks, err := p.client.ListTasks(ctx, []pgqueue.TaskID{id})
 			if len(tasks) == 0 {

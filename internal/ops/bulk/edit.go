@@ -67,8 +67,8 @@ func (p *Plan) rehearseEdits(ctx context.Context, r *rehearsed, edit pgqueue.Pay
 			return err
 		}
 		for _, e := range explained {
-			if e.Refusal != nil {
-				r.refused.add(e.TaskID, *e.Refusal)
+			if e.Reason != nil {
+				r.refused.add(e.TaskID, *e.Reason)
 			} else if e.Unchanged && p.action.effect != resumes {
 				r.refused.add(e.TaskID, samePayloadReason)
 			}

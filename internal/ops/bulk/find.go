@@ -3,6 +3,7 @@ package bulk
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -17,6 +18,12 @@ const (
 	searchPageSize  = 10_000
 	summaryPageSize = 1000
 )
+
+// MaxTasks is the most tasks that one action accepts. Its plan then fits in 1 GiB of memory.
+const MaxTasks = 500_000
+
+// ErrTooMany is the error for a selection of more than MaxTasks.
+var ErrTooMany = fmt.Errorf("more than %d tasks are selected, which is the limit for one action", MaxTasks)
 
 // Page is the result of one database call of a search. It can have no IDs although later pages do, because each call scans a bounded number
 // of tasks.

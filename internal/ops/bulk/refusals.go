@@ -2,7 +2,6 @@ package bulk
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -16,15 +15,11 @@ type refusals struct {
 	reasons []string
 }
 
-// add records a reason, unless it is empty. Of a message such as "cannot edit task ID, REASON", it keeps only the reason.
+// add records a reason, unless it is empty.
 func (r *refusals) add(id pgqueue.TaskID, reason string) {
 	if reason == "" {
 		return
 	}
-	if _, rest, found := strings.Cut(reason, id.String()+", "); found {
-		reason = rest
-	}
-	reason = strings.Replace(strings.TrimPrefix(reason, "invalid state: "), "the payload of task "+id.String(), "its payload", 1)
 	if len(r.reasons) >= maxReasons && !slices.Contains(r.reasons, reason) {
 		reason = "another reason"
 	}

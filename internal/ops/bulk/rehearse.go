@@ -118,8 +118,8 @@ func (p *Plan) playRetries(ctx context.Context, r *rehearsed, rehearsal *waitgra
 	if p.action.effect == resumes {
 		refused = &r.notRetried
 	}
-	calls := Plan{ids: p.ids}
-	if calls.setRounds(order.Order, func(pgqueue.TaskID) int { return 0 }); len(p.ids) < 2 {
+	var calls Plan
+	if calls.setRounds(p.ids, order.Order, func(pgqueue.TaskID) int { return 0 }); len(p.ids) < 2 {
 		order = nil // as in schedule
 	}
 	for i, round := range calls.rounds {

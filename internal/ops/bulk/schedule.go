@@ -20,27 +20,27 @@ const (
 )
 
 // schedule divides the tasks into rounds. Apply calls it, because the waits can change while the operator reads the preview.
-func (p *Plan) schedule(ctx context.Context) error {
+func (p *Plan) schedule(ctx context.Context, ids []pgqueue.TaskID) error {
 	switch {
 	case p.action.effect == keepsWaits || len(p.ids) < 2:
 		return nil
 	case p.action.effect == ends:
-		return p.scheduleEnding(ctx)
+		return p.scheduleEnding(ctx, ids)
 	}
-	graph, err := waitgraph.Load(ctx, p.client, p.ids, func(*waitgraph.Node) error { return nil })
+	graph, err := waitgraph.Load(ctx, p.client, ids, func(*waitgraph.Node) error { return nil })
 	if err != nil {
 		return err
 	}
 	p.reviving = graph.Reviving(p.ignoresMembers)
-	p.setRounds(p.reviving.Order, func(pgqueue.TaskID) int { return 0 })
+	p.setRounds(ids, p.reviving.Order, func(pgqueue.TaskID) int { return 0 })
 	return nil
 }
 
 // scheduleEnding puts the tasks that wait for others first. Of the rest, those that are blocked come first and those that are running last,
 // because each can free a resource key or a worker for the kind before it.
-func (p *Plan) scheduleEnding(ctx context.Context) error {
+func (p *Plan) scheduleEnding(ctx context.Context, ids []pgqueue.TaskID) error {
 	shift := map[pgqueue.TaskID]int8{}
-	graph, err := waitgraph.Load(ctx, p.client, p.ids, func(n *waitgraph.Node) error {
+	graph, err := waitgraph.Load(ctx, p.client, ids, func(n *waitgraph.Node) error {
 		if n.Status == pgqueue.Running {
 			shift[n.TaskID] = 1
 		} else if len(n.WaitsFor) > 0 {
@@ -56,12 +56,12 @@ func (p *Plan) scheduleEnding(ctx context.Context) error {
 	for _, round := range p.ending.Round {
 		last = max(last, round)
 	}
-	p.setRounds(p.ending.Order, func(id pgqueue.TaskID) int { return last + 2 + int(shift[id]) })
+	p.setRounds(ids, p.ending.Order, func(id pgqueue.TaskID) int { return last + 2 + int(shift[id]) })
 	return nil
 }
 
 // setRounds stores an order. The function unrelated returns the round of a task that the order omits.
-func (p *Plan) setRounds(order waitgraph.Order, unrelated func(pgqueue.TaskID) int) {
+func (p *Plan) setRounds(ids []pgqueue.TaskID, order waitgraph.Order, unrelated func(pgqueue.TaskID) int) {
 	inCycle := map[pgqueue.TaskID]bool{}
 	for _, cycles := range order.Cycles {
 		for _, id := range slices.Concat(cycles...) {
@@ -69,7 +69,7 @@ func (p *Plan) setRounds(order waitgraph.Order, unrelated func(pgqueue.TaskID) i
 		}
 	}
 	p.rounds, p.cycles = nil, order.Cycles
-	for _, id := range p.ids {
+	for _, id := range ids {
 		round, related := order.Round[id]
 		if !related {
 			round = unrelated(id)

@@ -37,9 +37,9 @@ func (s Seen) Changed(ctx context.Context, c *pgqueue.Client, ids []pgqueue.Task
 	return changed, err
 }
 
-// rejectChanged returns a result for each task whose payload has changed, unless the database checks that.
+// rejectChanged returns a result for each task whose payload has changed, unless the database checks that, or a retry skips the task.
 func (p *Plan) rejectChanged(ctx context.Context, ids []pgqueue.TaskID) (results []Result, err error) {
-	if p.action.edit != nil {
+	if p.action.edit != nil || p.action.effect == revives && p.SkipReason(ids[0]) != "" {
 		return nil, nil
 	}
 	changed, err := p.seen.Changed(ctx, p.client, ids)

@@ -9,22 +9,17 @@ import (
 	"errors"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/pgqueue/pgqueue/internal/waits"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-const (
-	pageSize        = 1000
-	concurrentReads = 4
-)
+const pageSize = 1000
 
 // Plan describes which retries are risky or will be refused. [Prepare] creates it.
 type Plan struct {
-	// Superseded counts the tasks that were discarded because a newer task with the same active key replaced them (see LATEST in
-	// docs/guide/uniqueness.md), or a copy did. Retrying such a task runs its outdated payload.
-	Superseded int
+	// SupersededBy has the successor of each task that was discarded because a newer task with the same active key replaced it (see LATEST
+	// in docs/guide/uniqueness.md), or a copy did. Retrying such a task runs its outdated payload.
+	SupersededBy map[pgqueue.TaskID]*pgqueue.TaskID
 	// Dependent counts the DISCARDED tasks that were waiting for a group. After the retry they wait for the group's members again, unless
 	// RetryOptions.IgnoreMembers is set.
 	Dependent int
@@ -37,10 +32,11 @@ type Plan struct {
 	// Expired counts the tasks that are past their expiry. Retrying them needs RetryOptions.IgnoreExpiry.
 	Expired int
 
-	client    *pgqueue.Client
-	options   pgqueue.RetryOptions
-	discarded map[pgqueue.TaskID]*pgqueue.TaskExplanation
-	rejected  map[pgqueue.TaskID]string
+	client   *pgqueue.Client
+	options  pgqueue.RetryOptions
+	rejected map[pgqueue.TaskID]string
+	// waited has the kind of the first reason of each DISCARDED task that was waiting.
+	waited map[pgqueue.TaskID]waits.Kind
 	// withdrawnBy maps a failure task to the task that failed, if the plan retries that first.
 	withdrawnBy map[pgqueue.TaskID]pgqueue.TaskID
 }
@@ -60,48 +56,39 @@ func (p *Plan) Rejects(id pgqueue.TaskID) bool { return p.rejected[id] != "" }
 
 // Prepare reads the tasks and returns a plan for retrying them. It changes nothing in the database.
 func Prepare(ctx context.Context, c *pgqueue.Client, ids []pgqueue.TaskID, options pgqueue.RetryOptions) (*Plan, error) {
-	p := &Plan{client: c, options: options, discarded: map[pgqueue.TaskID]*pgqueue.TaskExplanation{}, rejected: map[pgqueue.TaskID]string{}}
+	p := &Plan{
+		SupersededBy: map[pgqueue.TaskID]*pgqueue.TaskID{}, client: c, options: options, waited: map[pgqueue.TaskID]waits.Kind{},
+		rejected: map[pgqueue.TaskID]string{},
+	}
 	for page := range slices.Chunk(ids, pageSize) {
-		tasks, err := c.ListTasks(ctx, page)
+		tasks, err := c.WaitNodes(ctx, page)
 		if err != nil {
 			return nil, err
 		}
 		for _, t := range tasks {
-			if t.Status == pgqueue.Discarded {
-				p.discarded[t.ID] = &pgqueue.TaskExplanation{}
-			}
-		}
-	}
-	reads, reading := errgroup.WithContext(ctx)
-	reads.SetLimit(concurrentReads)
-	for id, t := range p.discarded {
-		reads.Go(func() (err error) {
-			*t, err = p.explain(reading, id)
-			return err
-		})
-	}
-	if err := reads.Wait(); err != nil {
-		return nil, err
-	}
-	for _, t := range p.discarded {
-		if t.SupersededBy != nil {
-			p.Superseded++
-		}
-		if slices.ContainsFunc(waits.ParseAll(t.WaitsFor), waits.Reason.OfGroup) {
-			p.Dependent++
-		}
-	}
-	expired, err := c.PastExpiry(ctx, ids)
-	if err != nil {
-		return nil, err
-	}
-	p.Expired = len(expired)
-	for _, id := range expired {
-		if !options.IgnoreExpiry {
-			p.rejected[id] = "its expiry has passed"
+			p.add(t)
 		}
 	}
 	return p, p.checkFailureTasks(ctx, ids)
+}
+
+func (p *Plan) add(t pgqueue.WaitNode) {
+	if t.PastExpiry {
+		if p.Expired++; !p.options.IgnoreExpiry {
+			p.rejected[t.TaskID] = "its expiry has passed"
+		}
+	}
+	if t.Status != pgqueue.Discarded {
+		return
+	}
+	if t.SupersededBy != nil {
+		p.SupersededBy[t.TaskID] = t.SupersededBy
+	}
+	if reasons := waits.ParseAll(t.WaitsFor); len(reasons) > 0 {
+		if p.waited[t.TaskID] = reasons[0].Kind; slices.ContainsFunc(reasons, waits.Reason.OfGroup) {
+			p.Dependent++
+		}
+	}
 }
 
 // explain returns what a task waits for. If the task has been deleted, it returns an empty explanation and no error.
@@ -119,8 +106,6 @@ type Result struct {
 
 	// WaitsFor is the first reason why the task cannot start after the retry, in the format that [waits.Parse] reads, or nil.
 	WaitsFor *string
-	// SupersededBy is the newer task with the same active key that had caused this task to be discarded, or nil.
-	SupersededBy *pgqueue.TaskID
 }
 
 // Peers returns the tasks with which a retried task keeps its order; see [pgqueue.Client.RetryInOrder].
@@ -128,16 +113,9 @@ type Peers func(pgqueue.TaskID) []pgqueue.TaskID
 
 // Do retries one task of the plan. If the retry of a group member has already made the task READY again, it counts as retried.
 func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID, peers Peers) (r Result, err error) {
-	before := p.discarded[id]
-	if before == nil {
-		before = &pgqueue.TaskExplanation{}
-	}
-	if r.Retried, err = p.revive(ctx, id, before, peers); err != nil {
+	r.Retried, err = p.revive(ctx, id, peers)
+	if _, waited := p.waited[id]; err != nil || !waited {
 		return r, err
-	}
-	r.SupersededBy = before.SupersededBy
-	if len(before.WaitsFor) == 0 {
-		return r, nil
 	}
 	after, err := p.explain(ctx, id)
 	if len(after.WaitsFor) > 0 {
@@ -146,9 +124,9 @@ func (p *Plan) Do(ctx context.Context, id pgqueue.TaskID, peers Peers) (r Result
 	return r, err
 }
 
-func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, before *pgqueue.TaskExplanation, peers Peers) (pgqueue.Retried, error) {
+func (p *Plan) revive(ctx context.Context, id pgqueue.TaskID, peers Peers) (pgqueue.Retried, error) {
 	revived := pgqueue.Retried{TaskID: id}
-	if len(before.WaitsFor) > 0 && waits.Parse(&before.WaitsFor[0]).Kind == waits.Member && !p.options.IgnoreMembers {
+	if p.waited[id] == waits.Member && !p.options.IgnoreMembers {
 		// This task was discarded because of a group member that the plan may have retried already, which made this task
 		// READY again. Since then, the task may even have run and failed, and retrying it now would be a second retry. So retry it only if
 		// it is still DISCARDED. The task may also be missing, because a retention period of 0 deletes tasks on completion.

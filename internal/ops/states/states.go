@@ -41,9 +41,14 @@ func Within(state pgqueue.TaskStatus, statuses ...pgqueue.TaskStatus) bool {
 
 // Of returns the state to display for a task. A READY task is shown as blocked, retrying or scheduled if one of these applies.
 func Of(t pgqueue.TaskSummary) pgqueue.TaskStatus {
+	return OfNode(pgqueue.WaitNode{Status: t.Status, Suspended: t.WaitsFor != nil, Attempt: t.Attempt, RunAfter: t.RunAfter})
+}
+
+// OfNode is [Of] for a task in the graph of waits.
+func OfNode(t pgqueue.WaitNode) pgqueue.TaskStatus {
 	switch {
 	case t.Status != pgqueue.Ready:
-	case t.WaitsFor != nil:
+	case len(t.WaitsFor) > 0 || t.Suspended:
 		return Blocked
 	case t.Attempt > 0:
 		return Retrying

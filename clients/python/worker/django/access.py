@@ -21,6 +21,10 @@ class Refused(Exception):
     """Its message is meant for the person who made the request."""
 
 
+class Busy(Refused):
+    """The refusal is due to another transaction."""
+
+
 @contextmanager
 def access(backend: PgqueueBackend, grant: str) -> Iterator[None]:
     """A transaction that needs this grant. It raises Refused for the errors that the person can correct."""
@@ -38,7 +42,7 @@ def access(backend: PgqueueBackend, grant: str) -> Iterator[None]:
                 f"As the schema's owner, run: select pgqueue.{grant}('ROLE')"
             ) from error
         if sqlstate(error.__cause__ or error) in BUSY:
-            raise Refused("Another transaction is using the task. Try again.") from error
+            raise Busy("Another transaction is using the task. Try again.") from error
         if problem := str(error) if isinstance(error, QueueError) else missing_schema(error, database):
             raise Refused(problem) from error
         raise

@@ -3,7 +3,8 @@
 import re
 from bisect import bisect_right, insort
 from collections import Counter, defaultdict
-from collections.abc import Collection, Container, Iterable, Iterator
+from collections.abc import Callable, Collection, Container, Iterable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from functools import cached_property
 from hashlib import sha256
 from typing import NamedTuple
@@ -11,7 +12,7 @@ from uuid import uuid4
 
 from ..arguments import as_text
 from ..session import fetch
-from .access import Refused, Row, access, select
+from .access import Busy, Refused, Row, access, select
 from .backend import PgqueueBackend
 from .graph import UNSUCCESSFUL, Graph
 from .inspection import SUMMARIES
@@ -29,10 +30,8 @@ DEPENDENTS = """select * from pgqueue.list_waits(%s::text[]::uuid[], dependents 
     namespace => %s::text)"""
 MEMBERS = """select * from pgqueue.list_waits(%s::text[]::uuid[], max_neighbors => %s::integer, namespace => %s::text)
     where kind = 'member'"""
-SUCCESSORS = f"""{GIVEN} select i as id,
-    (select e.superseded_by from pgqueue.explain_task(i, g.namespace) e limit 1) as superseded_by,
-    array(select c.copy_id from pgqueue.list_copies(i, g.namespace) c where c.copy_id <> i) as copies
-    from g, unnest(g.ids) i"""
+COPIES = f"""{GIVEN} select i as id, array_agg(c.copy_id order by c.ordinality) as copies
+    from g, unnest(g.ids) i, pgqueue.list_copies(i, g.namespace) with ordinality c where c.copy_id <> i group by i"""
 KEYED = "select * from pgqueue.explain_duplicates(%s::text[]::uuid[], %s::text)"
 HOLDER = "select i as holder_id from pgqueue.duplicate_holder(%s::uuid, %s::text) i"
 OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::uuid[], %s::text)
@@ -40,14 +39,21 @@ OUTDATED = """select task_id, newer_id from pgqueue.explain_latest(%s::text[]::u
 HASHES = "select task_id, encode(hash, 'hex') as hash from pgqueue.list_payloads(%s::text[]::uuid[], true, %s::text)"
 RETRY = """select * from pgqueue.retry(%s::uuid, keep_order_with => nullif(%s::text[]::uuid[], '{}'),
     namespace => %s::text)"""
+RETRY_MANY = "select i from pgqueue.retry_many(%s::text[]::uuid[], %s::boolean, %s::text) i"
+DISCARD_MANY = """select i from pgqueue.discard_many(%s::text[]::uuid[], %s::boolean,
+    unrelated_statuses => %s::text[], namespace => %s::text) i"""
 RUN_NOW = f"""{GIVEN} select r.*, exists(select from pgqueue.list_past_expiry(g.ids, g.namespace)) as past_expiry
     from g, pgqueue.run_now(g.ids, namespace => g.namespace) r"""
 
 MAX_ACTOR_BYTES = 200
 MAX_IDS = 10_000  # in one call
+CHUNK = 1000  # the tasks of one transaction, which claims skip until it commits
 MAX_PEERS = 100  # Only the nearest one that is still in the sequence matters.
 SHOWN_NAMES = 3
 TASK_IDS = re.compile(r"[0-9a-f-]{36}(, )?")
+CHANGED = "Its arguments have changed, or it has a new warning, since the confirmation page was shown."
+
+Transaction = Callable[[list[str]], AbstractContextManager[list[str]]]
 
 
 class Outcome(NamedTuple):
@@ -114,26 +120,63 @@ class Action:
     def perform(
         self, actor: str, reason: str, confirmed: Container[str] | None = None, match: Match | None = None
     ) -> Iterator[Outcome]:
-        """Changes each task in its own transaction, in a safe order. They share one entry in the audit log.
+        """Changes unrelated tasks in chunks, and then the others one by one, in a safe order.
 
-        With the fingerprints of a preview in confirmed, it refuses the tasks that have changed since. With match, it
-        refuses those that have ceased to match.
+        They share one entry in the audit log. With the fingerprints of a preview in confirmed, it refuses the tasks
+        that have changed since. With match, it refuses those that have ceased to match.
         """
         actor, bulk_id = actor.encode()[:MAX_ACTOR_BYTES].decode(errors="ignore"), str(uuid4())
         warnings = self.warnings  # as they are before the first change
-        for task_id in self._order() + [i for i in self.ids if i not in self._tasks]:
+
+        @contextmanager
+        def transaction(task_ids: list[str]) -> Iterator[list[str]]:
+            """Yields those of the tasks that are still as they were confirmed."""
+            with access(self._backend, "grant_admin"):
+                context = actor, as_text("the reason", reason), bulk_id, self.selection
+                fetch(self._backend.connection, CONTEXT, context)
+                if match is not None:
+                    fetch(self._backend.connection, MATCH, (match.statuses, match.queue))
+                changed = self._changed([i for i in task_ids if i in warnings], confirmed)
+                yield [task_id for task_id in task_ids if task_id not in changed]
+
+        done: set[str] = set()
+        for start in range(0, len(self.accepted), CHUNK):
+            for task_id in self._change_chunk(self.accepted[start : start + CHUNK], transaction):
+                done.add(task_id)
+                yield Outcome(task_id, True, "")
+        if len(done) == len(self.ids):
+            return
+        self._recheck([i for i in self.accepted if i not in done])
+        for task_id in [i for i in self._order() if i not in done] + [i for i in self.ids if i not in self._tasks]:
             try:
-                with access(self._backend, "grant_admin"):
-                    context = actor, as_text("the reason", reason), bulk_id, self.selection
-                    fetch(self._backend.connection, CONTEXT, context)
-                    if match is not None:
-                        fetch(self._backend.connection, MATCH, (match.statuses, match.queue))
-                    if confirmed is not None and task_id in warnings:
-                        self._check_unchanged(task_id, confirmed)
+                with transaction([task_id]) as unchanged:
+                    if not unchanged:
+                        raise Refused(CHANGED)
                     outcome = Outcome(task_id, True, self._change(task_id))
             except Refused as refusal:
                 outcome = Outcome(task_id, False, str(refusal))
             yield outcome
+
+    def _change_chunk(self, task_ids: list[str], transaction: Transaction) -> Iterator[str]:
+        """Yields the tasks that it has changed. The single calls report why another cannot be."""
+        try:
+            with transaction(task_ids) as unchanged:
+                done = self._change_unrelated(unchanged)
+        except Busy:  # try each half, so that only the task at fault is left
+            if half := len(task_ids) // 2:
+                yield from self._change_chunk(task_ids[:half], transaction)
+                yield from self._change_chunk(task_ids[half:], transaction)
+        except Refused:
+            return
+        else:
+            yield from done
+
+    def _change_unrelated(self, task_ids: list[str]) -> list[str]:
+        """Changes those of the tasks whose order does not matter, without waiting for one, and returns them."""
+        return []
+
+    def _recheck(self, task_ids: list[str]) -> None:
+        """Is called with the tasks that are left to _change, before the first of them."""
 
     def _refusal(self, task: Row) -> str | None:
         raise NotImplementedError
@@ -152,10 +195,11 @@ class Action:
     def _order(self) -> list[str]:
         return [task_id for task_id in self.ids if task_id in self._tasks]
 
-    def _check_unchanged(self, task_id: str, confirmed: Container[str]) -> None:
-        rows = select(self._backend, HASHES, [task_id])
-        if any(mark not in confirmed for row in rows for mark in self._fingerprints(row)):
-            raise Refused("Its arguments have changed, or it has a new warning, since the confirmation page was shown.")
+    def _changed(self, task_ids: list[str], confirmed: Container[str] | None) -> set[str]:
+        if confirmed is None or not task_ids:
+            return set()
+        rows = select(self._backend, HASHES, task_ids)
+        return {row["task_id"] for row in rows if any(mark not in confirmed for mark in self._fingerprints(row))}
 
     def _fingerprints(self, payload: Row) -> list[str]:
         risks = self.warnings[payload["task_id"]] if self.has_risks else []
@@ -188,13 +232,14 @@ class Action:
 
 class Retry(Action):
     done = "retried"
+    skips_duplicates = False
 
     def __init__(self, backend: PgqueueBackend, task_ids: Iterable[str], left_out: Iterable[str] = ()) -> None:
         super().__init__(backend, task_ids, left_out)
         self._revived: set[str] = set()  # by the retries so far, directly or with a member
         self._placed: dict[str, list[tuple[float, str]]] = defaultdict(list)  # by sequence, the tasks to pass
         # Tasks that returned one by one may be out of order. The first retry orders them.
-        self._unordered: list[str] = []
+        self._unordered = [task_id for task_id, task in self._tasks.items() if task["in_sequence"]]
 
     def _refusal(self, task: Row) -> str | None:
         if task["status"] not in UNSUCCESSFUL:
@@ -210,8 +255,8 @@ class Retry(Action):
         return None
 
     @cached_property
-    def _successors(self) -> dict[str, Row]:
-        return {row["id"]: row for row in self._read(SUCCESSORS, self.accepted)}
+    def _copies(self) -> dict[str, list[str]]:
+        return {row["id"]: row["copies"] for row in self._read(COPIES, self.accepted)}
 
     @cached_property
     def _keyed(self) -> dict[str, Row]:
@@ -226,22 +271,21 @@ class Retry(Action):
         return {row["task_id"]: row["newer_id"] for row in self._read(OUTDATED, self.accepted)}
 
     def _warnings(self, task: Row) -> Iterator[str]:
-        if found := self._successors.get(task["task_id"]):
-            if newer := found["superseded_by"]:
-                yield f"The newer task {newer} has replaced it. A retry runs the old arguments."
-            if copies := [copy for copy in found["copies"] if copy != newer]:
-                yield f"It was copied to {', '.join(copies)}, so its work may be done twice."
-            keyed = self._keyed.get(task["task_id"])
-            if keyed and self._key_counts[keyed["key_hash"]] > 1:
-                yield "Another selected task has the same unique key, and both will run."
-            if keyed and keyed["holder_id"]:
-                yield same_key(keyed["holder_id"])
-            elif not newer and (latest := self._newer.get(task["task_id"])):
-                yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
-            elif keyed and (latest := keyed["newer_id"]) and latest not in (newer, *copies):
-                yield f"The newer task {latest} has had its own or its parent's key, so its work may be done twice."
-            elif keyed and keyed["reason"] and not keyed["newer_id"]:
-                yield f"Work may be done twice, because {keyed['reason']}."
+        if newer := task["superseded_by"]:
+            yield f"The newer task {newer} has replaced it. A retry runs the old arguments."
+        if copies := [copy for copy in self._copies.get(task["task_id"], ()) if copy != newer]:
+            yield f"It was copied to {', '.join(copies)}, so its work may be done twice."
+        keyed = self._keyed.get(task["task_id"])
+        if keyed and self._key_counts[keyed["key_hash"]] > 1:
+            yield "Another selected task has the same unique key, and both will run."
+        if keyed and keyed["holder_id"]:
+            yield same_key(keyed["holder_id"])
+        elif not newer and (latest := self._newer.get(task["task_id"])):
+            yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
+        elif keyed and (latest := keyed["newer_id"]) and latest not in (newer, *copies):
+            yield f"The newer task {latest} has had its own or its parent's key, so its work may be done twice."
+        elif keyed and keyed["reason"] and not keyed["newer_id"]:
+            yield f"Work may be done twice, because {keyed['reason']}."
         if task["failure_task_status"] == "READY":
             yield "A retry discards its failure task, which has not started."
 
@@ -261,12 +305,16 @@ class Retry(Action):
 
     def _order(self) -> list[str]:
         """A task that has left its sequence is appended, so in this order hardly any has to be moved."""
-        self._unordered = [task_id for task_id, task in self._tasks.items() if task["in_sequence"]]
         self._place(self._unordered)
         # The database moves a task ahead of one that waits for it, so the selected tasks before it must go there too.
         for key, task_id, waiter in self._graph.overtaken_by(self.accepted):
             insort(self._placed[key], (self._graph.position(task_id)[0] - 0.5, waiter))  # not for task_id itself
         return self._graph.in_sequence_order(super()._order())
+
+    def _change_unrelated(self, task_ids: list[str]) -> list[str]:
+        if self._unordered:  # only a single retry can order them, so leave one
+            task_ids = [task_id for task_id in task_ids if task_id != self.accepted[0]]
+        return [row["i"] for row in select(self._backend, RETRY_MANY, task_ids, self.skips_duplicates)]
 
     def _change(self, task_id: str) -> str:
         if task_id in self._revived:
@@ -300,12 +348,24 @@ class RetryExceptDuplicates(Retry):
     """Leaves the tasks as they are whose work another task may do."""
 
     selection = "(duplicates skipped)"
+    skips_duplicates = True
+
+    @cached_property
+    def _explained(self) -> list[Row]:
+        # A selected task counts as a request of its key even if it has expired, so leave out those that are refused.
+        eligible = [i for i in self.ids if i in self._tasks and not Retry._refusal(self, self._tasks[i])]
+        return self._read(KEYED, eligible)
+
+    @cached_property
+    def _keyed(self) -> dict[str, Row]:
+        return {row["task_id"]: row for row in self._explained if not row["reason"]}
 
     @cached_property
     def _skipped(self) -> dict[str, str]:
-        # A selected task counts as a request of its key even if it has expired, so leave out those that are refused.
-        eligible = [i for i in self.ids if i in self._tasks and not Retry._refusal(self, self._tasks[i])]
-        return {row["task_id"]: skipped(row["reason"]) for row in self._read(KEYED, eligible) if row["reason"]}
+        return skip_reasons(self._explained)
+
+    def _recheck(self, task_ids: list[str]) -> None:
+        self._skipped.update(skip_reasons(self._read(KEYED, [i for i in task_ids if i in self._keyed])))
 
     def _refusal(self, task: Row) -> str | None:
         return super()._refusal(task) or self._skipped.get(task["task_id"])
@@ -313,7 +373,7 @@ class RetryExceptDuplicates(Retry):
     def _change(self, task_id: str) -> str:
         if refusal := self._skipped.get(task_id):
             raise Refused(refusal)
-        if task_id in self._keyed and select(self._backend, HOLDER, task_id):  # enqueued since the first check
+        if task_id in self._keyed and select(self._backend, HOLDER, task_id):  # enqueued since _recheck
             raise Refused(skipped("a pending task holds its active key"))
         return super()._change(task_id)
 
@@ -353,6 +413,13 @@ class Cancel(Action):
             return 2 if task["status"] == "RUNNING" else 0 if task["waits_for"] else 1
 
         return self._graph.waiters_first(sorted(super()._order(), key=stage))
+
+    def _change_unrelated(self, task_ids: list[str]) -> list[str]:
+        rows = []
+        for cancel, statuses in (True, ["READY"]), (False, ["FAILED", "LOST"]):
+            if ids := [task_id for task_id in task_ids if self._tasks[task_id]["status"] in statuses]:
+                rows += select(self._backend, DISCARD_MANY, ids, cancel, statuses)
+        return [row["i"] for row in rows]
 
     def _change(self, task_id: str) -> str:
         found = select(self._backend, "select status from pgqueue.get_task(%s::uuid, %s::text)", task_id)
@@ -400,6 +467,10 @@ def step_refusal(waits_for: str | None) -> str | None:
 
 def skipped(reason: str) -> str:
     return f"It is skipped: {reason}. To run it anyway, include duplicates."
+
+
+def skip_reasons(explained: list[Row]) -> dict[str, str]:
+    return {row["task_id"]: skipped(row["reason"]) for row in explained if row["reason"]}
 
 
 def same_key(holder: str) -> str:
