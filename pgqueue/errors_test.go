@@ -16,3 +16,13 @@ func TestWrap_RaceOnCitus(t *testing.T) {
 		}
 	}
 }
+
+func TestUnstorable_LimitsOfTheServer(t *testing.T) {
+	for routine, want := range map[string]bool{
+		"convertJsonbArray": true, "PreCommit_Notify": false, "GetNewTransactionId": false, "GetNewMultiXactId": false,
+	} {
+		if got := unstorable(&pgconn.PgError{Code: "54000", Routine: routine}); got != want {
+			t.Errorf("unstorable is %t for SQLSTATE 54000 from %s", got, routine)
+		}
+	}
+}

@@ -147,8 +147,13 @@ func isTransactionTimeout(err error) bool {
 // class 22) or as exceeding a limit (class 54).
 func unstorable(err error) bool {
 	server := serverError(err)
-	return errors.Is(err, ErrInvalidArgument) || server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54"))
+	return errors.Is(err, ErrInvalidArgument) ||
+		server != nil && (strings.HasPrefix(server.Code, "22") || strings.HasPrefix(server.Code, "54") && !slices.Contains(serverLimits, server.Routine))
 }
+
+// serverLimits are the routines of PostgreSQL whose errors of class 54 say nothing about a value: the queue of notifications is full, or
+// the server has run out of transaction IDs.
+var serverLimits = []string{"PreCommit_Notify", "GetNewTransactionId", "GetNewMultiXactId"}
 
 // Sleep suspends a task until d has passed since the task first reached this sleep. It does not block. Before that time it
 // returns an error, which the handler must return, wrapped only with %w. The task then holds no worker slot and uses no attempt.

@@ -18,6 +18,8 @@ import (
 // maxStepTries is the maximum number of times that StepTx runs its transaction if it keeps getting serialization failures.
 const maxStepTries = 10
 
+const codeStatementTimeout = "57014"
+
 var errAlreadySaved = errors.New("the step is already saved")
 
 // stepStore keeps a run's steps in the database.
@@ -182,16 +184,20 @@ func (s stepStore) Children(ctx context.Context, wait string) ([]gen.ChildTask, 
 
 // retryWhileUnavailable calls f, which must be idempotent, and retries it during an outage, until the run's lease is lost or ctx ends.
 // Neither of those cancels a call of f. A call that has timed out gets more time at the next try, so that a slow one ends eventually.
+// The server's timeouts do not grow, so the retries also end once every try has exceeded one of those for the length of a lease.
 func retryWhileUnavailable[T any](ctx context.Context, s stepStore, f func(context.Context, gen.DB) (T, error)) (T, error) {
 	w := s.run.worker
+	timeoutsSince := time.Now()
 	for failures, limit := 1, w.callTimeout(); ; failures++ {
 		limited, cancel := w.db.WithTimeout(context.WithoutCancel(ctx), limit)
 		result, err := taskCall(limited, w, func(db gen.DB) (T, error) { return f(limited, db) })
 		if limited.Err() != nil {
-			limit += w.callTimeout()
+			limit, timeoutsSince = limit+w.callTimeout(), time.Now()
+		} else if server := serverError(err); server == nil || server.Code != codeStatementTimeout && !isTransactionTimeout(err) {
+			timeoutsSince = time.Now()
 		}
 		cancel()
-		if !conn.Unavailable(err) {
+		if !conn.Unavailable(err) || failures > 1 && time.Since(timeoutsSince) > w.config.Lease {
 			return result, err
 		}
 		w.warn("store or load steps", err)

@@ -22,7 +22,7 @@ const (
 	// minLockPause and maxLockPause bound how long the writer waits before it retries an outcome that a lock has blocked.
 	minLockPause = 20 * time.Millisecond
 	maxLockPause = time.Second
-	// minErrorPause and maxErrorPause are the same for an outcome whose write has failed with an error that is not an outage.
+	// minErrorPause and maxErrorPause are the same for an outcome whose write has failed while the database is available.
 	minErrorPause = 100 * time.Millisecond
 	maxErrorPause = 30 * time.Second
 	// lockWarning is how long a lock may block an outcome before the worker logs a warning.
@@ -57,7 +57,7 @@ type outcomeBatch struct {
 
 	locked    bool // a write of these runs hit a lock timeout, so check which tasks are locked before writing again
 	uncertain bool // an earlier write returned an error, but may have committed
-	failed    bool // a write of these runs has failed with an error that is not an outage
+	failed    bool // a write of these runs has failed while the database is available
 	logged    bool
 	since     time.Time // when these runs were first set aside for a retry
 	due       time.Time
@@ -131,15 +131,19 @@ func (o *outcomeWriter) flush(draining context.Context) {
 func (o *outcomeWriter) write(ctx context.Context) {
 	defer close(o.written)
 	for last := false; !last || len(o.delayed) > 0; {
-		var runs []*run
-		runs, last = o.collect(ctx)
+		runs, flushing := o.collect(ctx)
+		if flushing && !last { // a pause may be longer than the rest of the shutdown
+			for _, b := range o.delayed {
+				b.due = time.Time{}
+			}
+		}
 		for _, b := range o.byKind(runs) {
 			o.persist(ctx, &b)
 		}
 		if len(o.delayed) > 0 && (time.Until(o.delayed[0].due) <= 0 || ctx.Err() != nil) {
 			o.retryNext(ctx)
 		}
-		last = last || ctx.Err() != nil
+		last = flushing || ctx.Err() != nil
 	}
 }
 
@@ -189,10 +193,18 @@ func (o *outcomeWriter) urgent() bool {
 // persist writes a batch, except for the runs that it moves to o.delayed. During an outage, it retries until ctx ends, and other outcomes
 // wait. Retrying is safe even if an earlier try committed, because a write ignores tasks that have ended. The timeout grows over the first
 // three tries, in case the server is slow.
+//
+// One outcome can fail like an outage, for example if its write never fits in a timeout. So after the length of a lease, such an error
+// holds up the other outcomes only while the server does not answer pings either.
 func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
-	for failures := 1; len(b.runs) > 0; failures++ {
+	const maxGrowth = 3
+	failures, began := 1, time.Now()
+	if b.failed {
+		failures = maxGrowth
+	}
+	for ; len(b.runs) > 0; failures++ {
 		start := time.Now()
-		err := o.try(ctx, b, time.Duration(min(failures, 3))*o.w.callTimeout())
+		err := o.try(ctx, b, time.Duration(min(failures, maxGrowth))*o.w.callTimeout())
 		switch {
 		case err == nil:
 			if b.failed {
@@ -207,19 +219,27 @@ func (o *outcomeWriter) persist(ctx context.Context, b *outcomeBatch) {
 		case conn.Unavailable(err):
 			b.uncertain = true
 			o.w.warn("write outcomes", err)
-			o.w.db.Backoff(ctx, failures)
-			continue
+			if o.w.outages.outage.Load() || !b.failed && time.Since(began) < o.w.db.Lag().Timeout(o.w.config.Lease) {
+				o.w.db.Backoff(ctx, failures)
+				continue
+			}
+			o.setAside(b, start, err)
 		case unstorable(err) && len(b.runs) == 1 && b.runs[0].replaceRefused(err):
 			o.w.log.Warn("outcome refused, recording a failure instead", "task", b.runs[0].ID, "name", b.runs[0].Name, "error", err)
 			b.write = o.fail
 			continue
 		default:
-			b.failed = true
-			o.failing.Fail(start, err)
-			o.split(b)
+			o.setAside(b, start, err)
 		}
 		return
 	}
+}
+
+// setAside has a batch retried later, because the write that began at start has failed with err.
+func (o *outcomeWriter) setAside(b *outcomeBatch, start time.Time, err error) {
+	b.failed = true
+	o.failing.Fail(start, err)
+	o.split(b)
 }
 
 // split has the two halves of a batch retried separately, to isolate the outcome that causes an error.

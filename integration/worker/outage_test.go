@@ -102,6 +102,66 @@ func TestL47_UnwrittenOutcomesAreBounded(t *testing.T) {
 	})
 }
 
+// L47: an outcome that fails like an outage, although the server is available, does not hold up the others for good, and is kept.
+func TestL47_OneOutcomeKeepsTimingOut(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		repair := failWrites(t, h, "update on pgqueue.task_live for each row when (new.result = '2')", "57014")
+		w := h.NewWorker(WithShortLease, pollRarely)
+		pgqueue.Handle(w, PlainJob, func(_ context.Context, task *pgqueue.Task[Job]) error { return task.SetResult(task.Args.N) })
+		bad := h.EnqueueJob(t, 2)
+		StartWorker(t, w)
+		h.AwaitStatus(t, bad, pgqueue.Running)
+		good := h.EnqueueJob(t, 1)
+		time.Sleep(longOutage)
+		if !Value[bool](t, h.Admin, "select status = 'SUCCESSFUL' from pgqueue.task where id = $1", good) {
+			t.Error("the other outcome has not been written")
+		}
+		repair()
+		time.Sleep(longOutage)
+		if task := h.AwaitStatus(t, bad, pgqueue.Successful); task.LeaseNumber != 1 {
+			t.Errorf("the task has lease number %d, want 1", task.LeaseNumber)
+		}
+	})
+}
+
+// L47: a shutdown does not wait for the end of the pause before an outcome's next write, which may be longer than the shutdown.
+func TestL47_ShutdownRetriesOutcomes(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		repair := failWrites(t, h, endOfRun, "42501")
+		id := h.EnqueueJob(t, 1)
+		stop := StartWorker(t, noopWorker(h, pollRarely, func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Second }))
+		time.Sleep(longOutage)
+		repair()
+		stop()
+		if status := Value[string](t, h.Admin, "select status::text from pgqueue.task where id = $1", id); status != "SUCCESSFUL" {
+			t.Errorf("the task is %s", status)
+		}
+	})
+}
+
+// L47: a step whose save never fits in the server's statement timeout fails its attempt, instead of holding its slot forever.
+func TestL47_StepKeepsTimingOut(t *testing.T) {
+	slow.Test(t)
+	t.Parallel()
+	InBubble(t, func(t *testing.T, h *ClientEnv) {
+		failWrites(t, h, saveOfStep, "57014")
+		w := h.NewWorker(WithShortLease, pollRarely, func(c *pgqueue.WorkerConfig) { c.DrainTimeout = time.Second })
+		pgqueue.Handle(w, PlainJob, func(ctx context.Context, task *pgqueue.Task[Job]) error {
+			return ErrorOf(pgqueue.Step(ctx, task, "charge", func(context.Context, string) (int, error) { return 1, nil }))
+		})
+		id := h.EnqueueJob(t, 1, pgqueue.WithMaxAttempts(1))
+		StartWorker(t, w)
+		time.Sleep(longOutage)
+		if status := Value[string](t, h.Admin, "select status::text from pgqueue.task where id = $1", id); status != "FAILED" {
+			t.Errorf("the task is %s", status)
+		}
+	})
+}
+
 // L47: a result that the server refuses is not sent again, and its task is discarded instead of repeated.
 func TestL47_RefusedResult(t *testing.T) {
 	slow.Test(t)

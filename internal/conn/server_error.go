@@ -42,7 +42,7 @@ func ServerError(err error) *pgconn.PgError {
 	}
 	return &pgconn.PgError{
 		Severity: field('S'), SeverityUnlocalized: field('V'),
-		Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n'),
+		Code: field('C'), Message: field('M'), Detail: field('D'), Hint: field('H'), ConstraintName: field('n'), Routine: field('R'),
 	}
 }
 

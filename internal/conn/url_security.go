@@ -11,21 +11,45 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
+
+// transport is a kind of connection.
+type transport int
+
+const (
+	encrypted transport = iota + 1
+	plainTCP
+	unixSocket
+)
+
+// mayUse reports whether a connection to one of c's hosts may be of the given kind.
+func mayUse(c *pgx.ConnConfig, kind transport) bool {
+	first := &pgconn.FallbackConfig{Host: c.Host, TLSConfig: c.TLSConfig}
+	return slices.ContainsFunc(append(slices.Clone(c.Fallbacks), first), func(host *pgconn.FallbackConfig) bool {
+		if network, _ := pgconn.NetworkAddress(host.Host, 0); network == "unix" {
+			return kind == unixSocket
+		}
+		if host.TLSConfig == nil {
+			return kind == plainTCP
+		}
+		return kind == encrypted
+	})
+}
 
 // unenforced lists the security settings of libpq that pgx does not know. pgx ignores their variables. It sends their parameters to the
 // server, which objects only after it has been given the password, if at all.
 var unenforced = []struct {
 	name, variable string
-	met            []string // the values that every connection of pgx satisfies
-	onlyTLS        bool     // the setting demands nothing of a connection without TLS
+	met            []string  // the values that every connection of pgx satisfies
+	only           transport // the kind of connection that may violate the setting; 0 means any
 }{
-	{name: "sslcrl", variable: "PGSSLCRL", onlyTLS: true},
-	{name: "sslcrldir", variable: "PGSSLCRLDIR", onlyTLS: true},
-	{name: "ssl_min_protocol_version", variable: "PGSSLMINPROTOCOLVERSION", met: []string{"tlsv1", "tlsv1.1", "tlsv1.2"}, onlyTLS: true},
-	{name: "ssl_max_protocol_version", variable: "PGSSLMAXPROTOCOLVERSION", met: []string{"tlsv1.3"}, onlyTLS: true},
-	{name: "requiressl", variable: "PGREQUIRESSL", met: []string{"0"}},
-	{name: "requirepeer", variable: "PGREQUIREPEER"},
+	{name: "sslcrl", variable: "PGSSLCRL", only: encrypted},
+	{name: "sslcrldir", variable: "PGSSLCRLDIR", only: encrypted},
+	{name: "ssl_min_protocol_version", variable: "PGSSLMINPROTOCOLVERSION", met: []string{"tlsv1", "tlsv1.1", "tlsv1.2"}, only: encrypted},
+	{name: "ssl_max_protocol_version", variable: "PGSSLMAXPROTOCOLVERSION", met: []string{"tlsv1.3"}, only: encrypted},
+	{name: "requiressl", variable: "PGREQUIRESSL", met: []string{"0"}, only: plainTCP},
+	{name: "requirepeer", variable: "PGREQUIREPEER", only: unixSocket},
 	{name: "gssencmode", variable: "PGGSSENCMODE", met: []string{"disable", "prefer"}},
 	{name: "scram_client_key"},
 	{name: "scram_server_key"},
@@ -41,7 +65,7 @@ func refuseUnenforced(c *pgx.ConnConfig) error {
 			source, value = s.variable, os.Getenv(s.variable)
 		}
 		delete(c.RuntimeParams, s.name)
-		if value != "" && !slices.Contains(s.met, strings.ToLower(value)) && (!s.onlyTLS || anyTLSConfig(c) != nil) {
+		if value != "" && !slices.Contains(s.met, strings.ToLower(value)) && (s.only == 0 || mayUse(c, s.only)) {
 			return fmt.Errorf("the database driver cannot enforce %s: remove that setting, and use sslmode=verify-full to verify the server", source)
 		}
 	}

@@ -22,7 +22,7 @@ func refused(t *testing.T, url string, parts ...string) {
 }
 
 func TestUnenforcedSettings(t *testing.T) {
-	const url = "postgres://me:secret@a/db?sslmode=require"
+	const url = "postgres://me:secret@/db?host=a,/socket&sslmode=prefer"
 	for _, c := range []struct{ name, variable, demand, harmless string }{
 		{"sslcrl", "PGSSLCRL", "root.crl", ""},
 		{"sslcrldir", "PGSSLCRLDIR", "lists", ""},
@@ -51,6 +51,14 @@ func TestUnenforcedSettings(t *testing.T) {
 	parsed(t, url+"&sslsni=0")
 	t.Setenv("PGSSLCRL", "root.crl")
 	parsed(t, "postgres://a/db?sslmode=disable")
+}
+
+func TestSettingsThatAreMet(t *testing.T) {
+	t.Setenv("PGREQUIRESSL", "1")
+	parsed(t, "host=/socket")
+	t.Setenv("PGREQUIREPEER", "postgres")
+	parsed(t, "postgres://a,b/db?sslmode=verify-full")
+	refused(t, "postgres://a/db?sslmode=allow", "cannot enforce PGREQUIRESSL")
 }
 
 func TestUnreadableTLSFiles(t *testing.T) {
