@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import pg from 'pg';
 import { eventually, intercept, newPool, perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
 import { isDisconnect, isTransient } from './worker/errors.js';
 import { awaitResult, enqueue, enqueueMany, Worker } from './worker/index.js';
@@ -59,13 +58,13 @@ test("a step's save is repeated for longer than the lease's length, and after th
   });
 });
 
-for (const maxAttempts of [1, 10]) {
-  test(`an outcome is written after an outage that is longer than the lease, with maxAttempts ${maxAttempts}`, async (t) => {
+for (const [code, maxAttempts] of [['25006', 1], ['25006', 10], ['42501', 10]]) {
+  test(`an outcome is written after the error ${code} has outlasted the lease, with maxAttempts ${maxAttempts}`, async (t) => {
     const advance = shiftClock(t);
     let [runs, tries, down] = [0, 0, false];
     intercept(t, 'pgqueue.', Infinity, (send, sql) => {
       if (down && sql.includes('pgqueue.complete')) tries++;
-      return down ? Promise.reject(serverError('25006')) : send();
+      return down ? Promise.reject(serverError(code)) : send();
     });
     const charge = () => {
       down = !runs;
@@ -91,6 +90,44 @@ test('outcomes that could not be written share their next statement', async (t) 
   await withWorker({}, { ok: () => 1 }, () => Promise.all(receipts.map(resultOf)));
   assert.equal(calls.length, 4);
 });
+
+test('an outcome whose error lasts does not block the others, even if that looks like an outage', async (t) => {
+  const [first, ...others] = await enqueueMany(pool, Array(3).fill({ taskName: 'ok' }));
+  let lasting = true;
+  intercept(t, 'pgqueue.complete', Infinity, (send, sql) => (lasting && sql.includes(first.taskId) ? Promise.reject(serverError('53200')) : send()));
+  await withWorker({ shutdown: 0.01, grace: 0.01 }, { ok: () => 1 }, async () => {
+    await Promise.all(others.map(resultOf));
+    lasting = false;
+    await resultOf(first);
+  });
+});
+
+for (const exitWhenEmpty of [false, true]) {
+  test(`after an outage, other workers get time for a heartbeat, with exitWhenEmpty ${exitWhenEmpty}`, async (t) => {
+    const advance = shiftClock(t);
+    await enqueue(pool, 'other', null, { maxAttempts: 1 });
+    await rows("select from pgqueue.claim(pgqueue.open_lease('other'))");
+    let [polls, reaps, down] = [0, 0, true];
+    intercept(t, 'pgqueue.', Infinity, async (send, sql) => {
+      const poll = sql.includes('pgqueue.poll');
+      if (down && (poll || sql.includes('run_job'))) throw serverError('25006');
+      if (poll) polls++;
+      if (/reap_lost|job => 'reap'/.test(sql)) reaps++;
+      return send();
+    });
+    const logger = recorder();
+    await withWorker({ logger, exitWhenEmpty, lease: 300, poll: 0.05 }, { ok: () => 1 }, async () => {
+      await eventually(() => logger.lines.some(({ message }) => message.startsWith('retrying')));
+      await rows("update pgqueue.lease set expires_at = now() - interval '1 hour' where worker = 'other'");
+      down = false;
+      await eventually(() => polls > 40);
+      assert.equal(reaps, 0);
+      advance(10);
+      await until("status = 'LOST' from pgqueue.task");
+    });
+    assert.ok(polls > 40);
+  });
+}
 
 test('a shutdown ends the repeats of outcomes and saves', async (t) => {
   let tries = 0;
@@ -135,6 +172,35 @@ test('a task that a shutdown has stopped is no orphan', async (t) => {
   assert.deepEqual(calls.filter((sql) => sql.includes('hand_back')), []);
 });
 
+test('after a handler was stopped for a lost run, close_lease returns the orphans and keeps the other tasks', async (t) => {
+  const advance = shiftClock(t);
+  const [lost, kept] = await enqueueMany(pool, [{ taskName: 'lost' }, { taskName: 'kept' }]);
+  const calls = [];
+  intercept(t, 'pgqueue.', Infinity, async (send, sql) => {
+    calls.push(sql);
+    const results = await send();
+    if (!sql.includes('pgqueue.heartbeat')) return results;
+    const { result } = results.at(-1).rows[0];
+    result.server_changed = true;
+    if (sql.includes(lost.taskId)) Object.assign(result, { lost_ids: [lost.taskId], lost_numbers: [1] });
+    return results;
+  });
+  let runs = 0;
+  const handlers = {
+    async lost({ signal }) {
+      if (runs++) return;
+      advance(101);
+      await once(signal, 'abort');
+      advance(2);
+      throw signal.reason;
+    },
+    kept: () => eventually(() => runs > 1),
+  };
+  await withWorker({ lease: 300 }, handlers, () => resultOf(kept));
+  assert.deepEqual(calls.filter((sql) => sql.includes('hand_back')), []);
+  assert.deepEqual(await rows('select lease_number from pgqueue.task where id = $1', kept.taskId), [[1]]);
+});
+
 test('a refused result is not sent again, and a full queue of notifications is no refusal', async (t) => {
   await withWorker({}, { ok: () => 1 }, async () => {
     intercept(t, 'pgqueue.complete', 1, () => Promise.reject(serverError('54000', { routine: 'PreCommit_Notify' })));
@@ -144,14 +210,17 @@ test('a refused result is not sent again, and a full queue of notifications is n
   });
 });
 
-test('a wait outlasts an outage, unless its pool has never connected', async (t) => {
+test('a wait outlasts an outage, even on a new pool, but not a password that is wrong from the start', async (t) => {
   const { taskId } = await enqueue(pool, 'done');
-  await rows("select pgqueue.complete(id, lease_number, '1') from pgqueue.claim(pgqueue.open_lease('test'))");
   const own = newPool(t);
-  const failOnce = () => t.mock.method(own, 'query', () => Promise.reject(serverError('28P01', { severity: 'FATAL' })), { times: 1 });
-  failOnce();
+  const { mock } = t.mock.method(own, 'query');
+  const failOnce = (code) => mock.mockImplementationOnce(() => Promise.reject(serverError(code, { severity: 'FATAL' })));
+  failOnce('28P01');
   await assert.rejects(awaitResult(own, taskId), { code: '28P01' });
-  await pg.Pool.prototype.query.call(own, 'select');
-  failOnce();
-  assert.equal(await awaitResult(own, taskId), 1);
+  failOnce('57P03');
+  const waiting = awaitResult(own, taskId);
+  await Promise.race([waiting, eventually(() => mock.callCount() > 3)]);
+  failOnce('28P01');
+  await rows("select pgqueue.complete(id, lease_number, '1') from pgqueue.claim(pgqueue.open_lease('test'))");
+  assert.equal(await waiting, 1);
 });

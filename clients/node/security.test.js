@@ -46,7 +46,7 @@ const METHODS = {
 };
 
 /** Connects to a new stand-in, and returns the error and what the stand-in has seen. FILES stands for the folder. */
-async function attempt(t, query, { method = 'trust', env = {}, maxVersion } = {}) {
+async function attempt(t, query, { method = 'trust', env = {}, maxVersion, socket: local } = {}) {
   const seen = { answers: 0 };
   const server = createServer(async (plain) => {
     let socket = plain.on('error', () => {});
@@ -65,12 +65,12 @@ async function attempt(t, query, { method = 'trust', env = {}, maxVersion } = {}
       return String(value[0]);
     });
     socket.write(Buffer.concat([last ?? Buffer.alloc(0), ACCEPTED]));
-  }).listen(0, '127.0.0.1');
+  }).listen(local ? `${folder}/.s.PGSQL.5432` : { port: 0, host: '127.0.0.1' });
   t.after(() => server.close());
   await once(server, 'listening');
   const saved = process.env;
   process.env = Object.fromEntries(Object.entries(env).map(([name, value]) => [name, value.replace('FILES', folder)]));
-  const url = `postgres://app:password@127.0.0.1:${server.address().port}/app?${query.replaceAll('FILES', folder)}`;
+  const url = `postgres://app:password@127.0.0.1:${server.address().port ?? 5432}/app?${query.replaceAll('FILES', folder)}`;
   const error = await connect(url).then((client) => client.end(), (cause) => cause).finally(() => { process.env = saved; });
   return { error, seen };
 }
@@ -102,8 +102,16 @@ for (const [query, options, refusal, expected = {}] of [
   [UNCHECKED, { env: { PGSSLROOTCERT: 'FILES/other.pem' } }, /unable to verify/],
   [`${UNCHECKED}&sslrootcert=system`, {}, /unable to verify/],
   ['', { env: { PGSSLMODE: 'verify-full', PGSSLROOTCERT: 'FILES/ca.pem' } }, undefined, { tls: true }],
-  ['', { env: { PGSSLROOTCERT: 'FILES/ca.pem' } }, undefined, { tls: true }],
-  ['sslmode=disable', { env: { PGSSLROOTCERT: 'FILES/missing' } }, undefined, { tls: undefined }],
+  ['ssl=true', { env: { PGSSLROOTCERT: 'FILES/ca.pem' } }, undefined, { tls: true }],
+  ['', { env: { PGSSLROOTCERT: 'system' } }, /unable to verify/],
+  ['', { env: { PGSSLROOTCERT: 'FILES/ca.pem', PGSSLMINPROTOCOLVERSION: 'TLSv1.3' } }, undefined, { tls: undefined }],
+  ['', { env: { PGSSLMODE: 'allow' } }, undefined, { tls: undefined }],
+  ['', { env: { PGSERVICE: 'production' } }],
+  ['host=FILES', { socket: true, env: { PGSSLROOTCERT: 'system' } }, undefined, { tls: undefined }],
+  ['sslmode=disable', { env: { PGSSLROOTCERT: 'system', PGREQUIRESSL: '1', PGSSLSNI: '0' } }, undefined, { tls: undefined }],
+  [TLS, { env: { PGSSLCERT: 'FILES/missing' } }, undefined, { client: undefined }],
+  [TLS, { env: { PGSSLCERT: 'FILES/other.pem', PGSSLKEY: 'FILES/other.key' } }, undefined, { client: 'other' }],
+  [TLS, { env: { PGSSLCRL: 'FILES/missing' } }, /cannot read sslcrl/],
   ['', { env: { PGSSLMODE: 'verify_full' } }, /PGSSLMODE is 'verify_full'/],
   ['requiressl=1', {}, /unable to verify/],
   [`${CLIENT}&sslpassword=secret`, {}, undefined, { client: 'other' }],

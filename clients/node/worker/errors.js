@@ -188,13 +188,10 @@ export function isDisconnect(error) {
 }
 
 /**
- * Whether an error comes from a connection that had been opened, rather than from the attempt to open one.
+ * Whether the server has refused the user, the password or the database.
  * @param {unknown} error
  */
-export function hadConnection(error) {
-  const { code, message } = driverError(error);
-  return /^(57P0[12]|57014|55P03|ECONNRESET|EPIPE|CONNECTION_CLOSED)/.test(code) || /Connection terminated unexpectedly/.test(message);
-}
+export const isRefusedLogin = (error) => /^(28|3D|42)/.test(driverError(error).code);
 
 /**
  * Whether a value was rejected as invalid or too large. A full queue of notifications has the same SQLSTATE as a large value.

@@ -15,7 +15,6 @@ import { interval, jitter, now } from './time.js';
  * @typedef {{cancelled: string[] | null, lost_ids: string[] | null, lost_numbers: number[], orphan_ids: string[] | null,
  *   orphan_numbers: number[], renewed: boolean, server_changed: boolean}} Heartbeat
  */
-/** @typedef {{id: string, leaseNumber: number}} Run */
 const COLUMNS = [
   'id, name, queue, payload, metadata, priority, attempt, max_attempts, lease_number, fence',
   'to_jsonb(resource_keys) as resource_keys, to_jsonb(overdue) as overdue',
@@ -38,8 +37,7 @@ export class Lease {
   #claiming = false;
   #listed = false; // a heartbeat has listed its tasks
   #serverChanged = false;
-  /** @type {Run[]} those that a shutdown has stopped. They have started, so they are for close to return, and are no orphans */
-  interrupted = [];
+  interrupted = false; // a handler was stopped without an outcome, so an orphan may have started
   retired = false; // the server may disagree about its tasks, so it takes no more
   listening = false; // notifications on the lease's channel reach the worker
   mustPoll = false; // even without a free slot: a task has woken this worker and no other, or whether it can be woken has changed
@@ -99,7 +97,7 @@ export class Lease {
 
   /**
    * Renews the lease. If it is retired, the result says how the server's tasks differ from those running.
-   * @param {import('./heartbeats.js').Heartbeats} heartbeats @param {Run[]} running
+   * @param {import('./heartbeats.js').Heartbeats} heartbeats @param {{id: string, leaseNumber: number}[]} running
    */
   async heartbeat(heartbeats, running) {
     const { lease: length } = this.#db.config;
@@ -109,8 +107,7 @@ export class Lease {
     };
     this.#renewAt = sent + length / 3;
     this.#listed = this.#comparable();
-    const runs = [...running, ...this.interrupted];
-    const tasks = this.#listed ? { task_ids: runs.map((run) => run.id), lease_numbers: runs.map((run) => run.leaseNumber) } : {};
+    const tasks = this.#listed ? { task_ids: running.map((task) => task.id), lease_numbers: running.map((task) => task.leaseNumber) } : {};
     const sql = this.#db.statement('heartbeat', { lease_id: this.id, ...tasks }, 'to_jsonb(r) as result');
     const result = await heartbeats.send(sql).catch((error) => {
       const backOffUntil = Math.min(this.#db.throttle.retryAt, (now() + this.#expiresAt) / 2);

@@ -2,8 +2,8 @@
 import { asText, asUuid, encode, withTypes } from './arguments.js';
 import { callersNamespace } from './context.js';
 import { readableResult } from './envelope.js';
-import { InvalidStateError, isDisconnect, ResultTimeout, UnknownTaskError, Unsuccessful } from './errors.js';
-import { call, hasConnected, transactionStart } from './queryable.js';
+import { InvalidStateError, isDisconnect, isRefusedLogin, ResultTimeout, UnknownTaskError, Unsuccessful } from './errors.js';
+import { call, transactionStart } from './queryable.js';
 import { now, pause } from './time.js';
 
 /** @import { AwaitOptions, Queryable } from './api.js' */
@@ -19,7 +19,7 @@ import { now, pause } from './time.js';
 
 const POLL = 0.05;
 const RECONNECT = 0.5;
-const MAX_OUTAGE = 60; // for a wait without a timeout
+const MAX_OUTAGE = 60; // for a wait without a timeout, which a wrong URL must not hang
 
 /** @type {WeakMap<Queryable, Map<string, Set<Waiter>>>} */
 const waiting = new WeakMap();
@@ -75,8 +75,9 @@ async function poll(db, namespace, waiters, retire) {
       for (const { taskId, resolve } of asked) if (settled.has(taskId)) resolve(settled.get(taskId));
       await rejectInTransaction(db, asked.filter(({ taskId, transactions }) => !settled.has(taskId) && transactions.length < 2));
     } catch (error) {
-      const outage = isDisconnect(error) && hasConnected(db); // before the first connection, the URL may be wrong
       for (const waiter of asked) {
+        const answered = waiter.transactions.length > 0; // until then, the URL may be wrong
+        const outage = isDisconnect(error) && (answered || !isRefusedLogin(error));
         waiter.outage = { since: waiter.outage?.since ?? now(), cause: error };
         if (!outage || now() - waiter.outage.since >= waiter.patience) waiter.reject(error);
         else delay = RECONNECT;

@@ -1,6 +1,6 @@
 // Enforces or refuses libpq's security settings, from a URL or the environment. pg itself ignores most of them.
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import pg from 'pg';
 import { requireAuthentication } from './authentication.js';
@@ -29,7 +29,9 @@ const SUPPORTED = {
 };
 
 const DEMAND_TLS = { requiressl: '1', sslnegotiation: 'direct', sslrootcert: 'system', channel_binding: 'require' };
-const IMPLY_TLS = ['sslrootcert', 'sslcert', 'sslkey', 'sslcrl', 'ssl_min_protocol_version']; // unless there is an sslmode
+const IMPLY_TLS = ['sslrootcert', 'sslcert', 'sslkey', 'sslcrl', 'ssl_min_protocol_version']; // in a URL without sslmode
+const ONLY_FOR_TLS = /^(ssl(?!mode)|requiressl)/;
+const ONLY_IN_URL = ['sslpassword', 'service']; // libpq has no variable for the first, and a URL overrides the file that PGSERVICE names
 
 const CERTIFICATE = {
   form: 'a certificate in PEM format, as "openssl x509 -inform der" writes it',
@@ -62,14 +64,34 @@ const FILES = {
 /** @param {string} name */
 const variable = (name) => `PG${name.replaceAll('_', '').toUpperCase()}`;
 
-/** @param {URLSearchParams} params @returns {Settings} */
-function readSettings(params) {
+/** @param {URLSearchParams} params @param {string} name */
+function lookUp(params, name) {
+  if (params.has(name) || ONLY_IN_URL.includes(name)) return params.getAll(name).at(-1) || undefined;
+  const value = process.env[variable(name)] || undefined;
+  // libpq skips a client certificate that does not exist, and deployments name one to keep it out of the home directory.
+  return value && ['sslcert', 'sslkey'].includes(name) && !existsSync(value) ? undefined : value;
+}
+
+/**
+ * A variable that only configures TLS may be meant for another server, so it does not ask for TLS.
+ * @param {string} url @param {URLSearchParams} params
+ */
+function asksForTls(url, params) {
+  const { host } = new pg.Client({ connectionString: url.replace(/(?<=[?&])ssl[^&]*/g, ''), ssl: true }); // pg would read the files
+  if (host.startsWith('/')) return false; // a Unix socket
+  if (params.get('sslmode')) return lookUp(params, 'sslmode') !== 'disable';
+  if (['ssl', ...IMPLY_TLS].some((name) => params.get(name))) return params.get('ssl') !== '0';
+  const mode = lookUp(params, 'sslmode');
+  return mode ? !['disable', 'allow'].includes(mode) : Object.entries(DEMAND_TLS).some(([name, value]) => lookUp(params, name) === value);
+}
+
+/** @param {URLSearchParams} params @param {boolean} tls @returns {Settings} */
+function readSettings(params, tls) {
   return Object.fromEntries(Object.entries(SUPPORTED).map(([name, values]) => {
-    const inEnvironment = !params.has(name) && name !== 'sslpassword'; // libpq has no variable for it
-    const given = (inEnvironment ? process.env[variable(name)] : params.getAll(name).at(-1)) || undefined;
+    const given = tls || params.has(name) || !ONLY_FOR_TLS.test(name) ? lookUp(params, name) : undefined;
     if (given && values && !values.includes(given)) {
       const remedy = values.length ? `use ${values.join(' or ')}` : 'remove it';
-      throw new RangeError(`${inEnvironment ? variable(name) : name} is '${given}', which pg cannot enforce; ${remedy}`);
+      throw new RangeError(`${params.has(name) ? name : variable(name)} is '${given}', which pg cannot enforce; ${remedy}`);
     }
     return [name, given];
   }));
@@ -110,16 +132,16 @@ function configureTls(chosen, settings, files) {
  * @param {string} url of one host @param {URLSearchParams} params @param {pg.ClientConfig} config
  */
 export function secureClient(url, params, config) {
-  const settings = readSettings(params);
+  const tls = asksForTls(url, params);
+  const settings = readSettings(params, tls);
   const { sslmode, channel_binding: binding = 'disable' } = settings;
   const [demand] = Object.entries(DEMAND_TLS).find(([name, value]) => settings[name] === value) ?? [];
-  const implied = sslmode ? sslmode === 'allow' : demand || IMPLY_TLS.some((name) => settings[name]);
-  const files = sslmode === 'disable' ? {} : readFiles(settings);
+  const files = tls ? readFiles(settings) : {};
   /** @type {any} */
   const client = new pg.Client(/** @type {pg.ClientConfig} */ ({
     ...config,
     connectionString: url.replace(/(?<=[?&]sslrootcert=)system(?=&|$)/, ''), // pg would take it for a file
-    ssl: implied ? true : undefined,
+    ssl: tls && sslmode !== 'no-verify' ? true : undefined, // the URL overrides it
     enableChannelBinding: binding !== 'disable',
   }));
   if (demand && !client.ssl) throw new RangeError(`${demand} is '${settings[demand]}', which needs TLS; set sslmode=verify-full`);
