@@ -21,7 +21,7 @@ func testCodec(t *testing.T) valueCodec {
 	return c
 }
 
-// storedVector was made with Node's crypto module, from "Format" in docs/guide/secrets.md.
+// storedVector was made with Node's crypto module, from "Envelope format" in docs/reference/guarantees.md.
 const storedVector = `{"$pgqueue":"v1:f2317febf6e68cb4","key":"2b038ce8efe4eafd",` +
 	`"digest":"a4f2e6b050db2482862b8778728545dd64c2c25317b76e4c23af90fd5e89589e",` +
 	`"data":"M4nVQv+rEzvx8wSfrBRohTMo7IG4EFkfLfcL2/n0Wl0Q9LLPVz9nBU19BXI7pBQu3UE766gX/pvjkDsi"}`

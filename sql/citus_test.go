@@ -39,7 +39,7 @@ func TestCitusUpgrade(t *testing.T) {
 			before := value[string](t, conn, storedRows)
 
 			command(t, ".", current, "migrate", "--database-url", c.URL())
-			// Run the command that docs/operate/upgrade-notes.md tells operators to run after an upgrade.
+			// Run the command that docs/upgrade/26.md tells operators to run after an upgrade.
 			wantResult(t, conn, strings.TrimSuffix(`select bool_and(r.success)::text
 				from unnest('{pgqueue.rotation,pgqueue.queue,pgqueue.chore,pgqueue.unique_lock}'::regclass[]) t,
 					run_command_on_placements(t, 'alter table %s alter column namespace set statistics 0') r;`, ";"), "true")

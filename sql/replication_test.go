@@ -223,7 +223,7 @@ func TestU2_MisconfiguredPublications(t *testing.T) {
 	}
 }
 
-// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/operate/copies.md. The
+// U2: a publisher and its logical replica can be upgraded from each older release by the procedure in docs/operate/backups.md. The
 // subscriber's upgrade is rejected until the publisher has been upgraded and the subscriber has caught up.
 func TestHistoryReplicaUpgrade(t *testing.T) {
 	data, err := os.ReadFile("testdata/released_data.sql")

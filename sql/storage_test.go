@@ -24,7 +24,7 @@ func TestVacuumDoesNotTruncate(t *testing.T) {
 		where relnamespace = 'pgqueue'::regnamespace and relkind = 'r' and relname not like 'schema\_%'
 			and ('vacuum_truncate=off' = any (reloptions)) is not true`, "none")
 
-	// An explicit "vacuum (truncate)", as described in docs/operate/failover.md, still shrinks the table.
+	// An explicit "vacuum (truncate)", as described in docs/operate/maintenance.md, still shrinks the table.
 	execute(t, conn, "vacuum (truncate) pgqueue.task_live")
 	wantResult(t, conn, size, "0")
 }

@@ -31,13 +31,15 @@ like any new task, but needs no window key. Of the LATEST payloads of a key, the
 newest wins. pgqueue task links the two. If no key has to change, prefer
 pgqueue edit.
 
+A task whose work a copy has taken over cannot be replaced again. To correct a
+correction, edit or copy that copy.
+
 A filter skips the duplicates that pgqueue retry skips, and the tasks whose copy
 would get an active key that a newer task has had.
 
 The copy takes the original's place in its sequence and its groups, and as a
 child or failure task. If the original has a failure task, the copy waits for
-it, unless it is a dead letter: not started, in another queue that is paused or
-has no worker for it.`,
+it, unless it is a dead letter: not started, and in another, paused queue.`,
 		operation{
 			name: "copy", done: "COPIED", reruns: true, flags: define,
 			effect: func() string { return describeCopy(options) },

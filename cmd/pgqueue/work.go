@@ -66,7 +66,7 @@ increases with every run of a task.`
 
 func newWorkCommand(a *app) *cobra.Command {
 	o := workOptions{
-		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainTimeout: duration(30 * time.Second),
+		lease: duration(30 * time.Second), poll: duration(time.Second), reap: duration(5 * time.Second), drainTimeout: duration(20 * time.Second),
 	}
 	cmd := &cobra.Command{
 		Use:   "work --exec COMMAND",

@@ -69,8 +69,8 @@ services:
     pull_policy: never
     environment: *database
     init: true
-    # At least the worker's drain timeout plus 15 s. Docker's default is 10 s.
-    stop_grace_period: 50s
+    # At least the worker's drain timeout plus 10 s. Docker's default is 10 s.
+    stop_grace_period: 30s
 
 volumes:
   data:

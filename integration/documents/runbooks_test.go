@@ -12,19 +12,21 @@ import (
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
-// section returns the visible sql and sh blocks under a page's heading.
-func section(t *testing.T, page, heading string) (blocks []block) {
+const runbook = "docs/operate/runbook.md"
+
+// section returns the runbook's visible blocks in one language, under an incident's heading.
+func section(t *testing.T, language, heading string) (blocks []block) {
 	t.Helper()
-	before, rest, _ := strings.Cut(read(t, page), "\n## "+heading+"\n")
+	before, rest, _ := strings.Cut(read(t, runbook), "\n## "+heading+"\n")
 	text, _, _ := strings.Cut(rest, "\n## ")
 	first := strings.Count(before, "\n")
-	for _, b := range readDocument(t, page).blocks {
-		if b.isRunnable() && b.line > first && strings.Contains(text, "```"+b.language+"\n"+b.text) {
+	for _, b := range readDocument(t, runbook).blocks {
+		if b.language == language && b.line > first && strings.Contains(text, "```"+b.language+"\n"+b.text) {
 			blocks = append(blocks, b)
 		}
 	}
 	if len(blocks) == 0 {
-		t.Fatalf("%s has no commands under %q", page, heading)
+		t.Fatalf("%s has no %s block under %q", runbook, language, heading)
 	}
 	return blocks
 }
@@ -53,7 +55,8 @@ func dispatcher(series, outcome string) string {
 
 var retryCommand = regexp.MustCompile(`pgqueue retry .*--yes`)
 
-// Each recipe of both runbooks runs beside held keys, and beside failures of another queue and type with the same errors.
+// Each recipe of the runbook, with the CLI and in SQL, runs beside held keys, and beside failures of another queue and type with
+// the same errors.
 func TestQ56_Runbooks(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
@@ -111,15 +114,15 @@ func TestQ56_Runbooks(t *testing.T) {
 			heading: "Missing or wrong signal", only: "decode signal", incident: wrongSignal + failAll("decode signal") + orders, want: 20, kept: 20,
 		},
 	} {
-		for _, page := range []string{"docs/operate/runbook.md", "docs/operate/runbook-sql.md"} {
-			t.Run(name+"/"+page, func(t *testing.T) {
+		for _, language := range []string{"sh", "sql"} {
+			t.Run(name+"/"+language, func(t *testing.T) {
 				t.Parallel()
-				r := reader{page: page, db: pgtest.New(t), toldToSetURL: true}
+				r := reader{page: runbook, db: pgtest.New(t), toldToSetURL: true}
 				defer r.closeTerminals()
 				conn := r.db.Conn(t)
 				execute(t, conn, bystanders+c.incident)
 				before := value[string](t, conn, unrelated)
-				for _, b := range slices.DeleteFunc(section(t, page, c.heading), func(b block) bool { return !strings.Contains(b.text, c.only) }) {
+				for _, b := range slices.DeleteFunc(section(t, language, c.heading), func(b block) bool { return !strings.Contains(b.text, c.only) }) {
 					if strings.Contains(b.text, "pgqueue edit") { // the page expects it to refuse some tasks
 						b.text = strings.TrimSpace(b.text) + " || test $? = 1\n"
 					}
@@ -157,15 +160,15 @@ func TestQ56_BadPayloadOfAChild(t *testing.T) {
 		"corrected by the producer": failed + spawn("EUR", succeed),
 		"spawned again":             failed + spawn("euro", succeed) + failAll("unknown currency"),
 	} {
-		for _, page := range []string{"docs/operate/runbook.md", "docs/operate/runbook-sql.md"} {
-			t.Run(name+"/"+page, func(t *testing.T) {
+		for _, language := range []string{"sh", "sql"} {
+			t.Run(name+"/"+language, func(t *testing.T) {
 				t.Parallel()
-				r := reader{page: page, db: pgtest.New(t), toldToSetURL: true}
+				r := reader{page: runbook, db: pgtest.New(t), toldToSetURL: true}
 				defer r.closeTerminals()
 				conn := r.db.Conn(t)
 				execute(t, conn, incident)
 				for range 2 { // the operator repeats the recipe
-					for _, b := range section(t, page, "Bad payload") {
+					for _, b := range section(t, language, "Bad payload") {
 						b.text = strings.Replace(b.text, "pgqueue copy", "pgqueue copy --yes", 1)
 						r.do(t, b)
 					}
@@ -190,7 +193,7 @@ func TestQ56_Remedies(t *testing.T) {
 	} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			r := reader{page: "docs/operate/runbook.md", db: pgtest.New(t), toldToSetURL: true}
+			r := reader{page: runbook, db: pgtest.New(t), toldToSetURL: true}
 			defer r.closeTerminals()
 			conn := r.db.Conn(t)
 			const due = " from pgqueue.claim(pgqueue.open_lease('w', namespace => 'shop'), max_tasks => 100, namespace => 'shop');"
@@ -222,7 +225,7 @@ func TestQ56_RecipesWithoutSkipping(t *testing.T) {
 		recipes[function] = strings.ReplaceAll(parts[len(parts)-1], "error => 'connection refused by # port #', ", "")
 	}
 	for _, heading := range []string{"Handle an outage", "Bad payload", "Missing or wrong signal"} {
-		for _, b := range section(t, "docs/operate/runbook-sql.md", heading) {
+		for _, b := range section(t, "sql", heading) {
 			if strings.Contains(b.text, "list_retryable") || strings.Contains(b.text, "list_duplicates") {
 				recipes[heading] += b.text
 			}
@@ -248,7 +251,7 @@ func TestRunbookCopiesOnlyWhatItMust(t *testing.T) {
 	conn := pgtest.New(t).Conn(t)
 	execute(t, conn, `select pgqueue.enqueue('convert', '{"currency": "euro"}'), pgqueue.enqueue_unique('convert', '{"currency": "euro", "n": 1}');
 		select pgqueue.open_group('{"task_name": "convert", "payload": {"currency": "euro", "n": 2}, "unique": true}')`)
-	for _, b := range section(t, "docs/operate/runbook-sql.md", "Bad payload") {
+	for _, b := range section(t, "sql", "Bad payload") {
 		if strings.Contains(b.text, "copy_task") {
 			execute(t, conn, b.text)
 		}
@@ -263,18 +266,23 @@ func TestRunbookCopiesOnlyWhatItMust(t *testing.T) {
 func TestRunbookAsNamespaceAdmin(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()
-	const page = "docs/operate/runbook-sql.md"
-	r := reader{page: page, db: pgtest.New(t, pgtest.Private())}
+	r := reader{page: runbook, db: pgtest.New(t, pgtest.Private())}
 	defer r.closeTerminals()
-	blocks := slices.DeleteFunc(readDocument(t, page).blocks, func(b block) bool { return !b.isRunnable() })
-	admin := block{line: 1, language: "sql", text: `create role runbook_admin;
-		select pgqueue.grant_admin('runbook_admin', 'default');
-		set session authorization runbook_admin;` + "\n"}
-	for _, b := range slices.Insert(blocks, 1, admin) { // the first block creates the incidents
+	conn := r.db.Conn(t)
+	execute(t, conn, "create role runbook_admin; select pgqueue.grant_admin('runbook_admin', 'default')")
+	page := read(t, runbook)
+	for _, b := range readDocument(t, runbook).blocks {
+		if b.language != "sql" {
+			continue
+		}
+		if strings.Contains(page, "```sql\n"+b.text) { // the hidden blocks create the incidents, as the owner
+			b.text = "set session authorization runbook_admin;\n" + b.text + "reset session authorization;\n"
+		}
 		b.text = strings.ReplaceAll(b.text, "diagnose()", "diagnose(namespace => 'default')")
 		r.do(t, b)
 	}
-	if n := value[int](t, r.db.Conn(t), countTasks+" where name = 'newsletter' and status = 'DISCARDED'"); n != 30000 {
-		t.Errorf("the last recipe discarded %d tasks, want 30000", n)
+	// The CLI's commands have not run, so the 120 tasks of their incident are discarded too.
+	if n := value[int](t, conn, countTasks+" where name = 'newsletter' and status = 'DISCARDED'"); n != 30120 {
+		t.Errorf("the last recipe discarded %d tasks, want 30120", n)
 	}
 }

@@ -48,7 +48,7 @@ select pgqueue.fail(id, lease_number, case name when 'failed' then 'connection r
 from pgqueue.claim(pgqueue.open_lease('w', '1 hour', '{*}', '{failed,retrying,member}'), '{sent}', 1200);
 select pgqueue.enqueue_many(jsonb_agg('{"task_name": "retrying"}'::jsonb)) from generate_series(1, 30000)`
 
-// The examples and remedies that act on a search reach all its matches. docs/operate/runbook-sql.md tests its own.
+// The examples and remedies that act on a search reach all its matches. docs/operate/runbook.md tests its own.
 func TestSearchesReachEveryMatch(t *testing.T) {
 	slow.Long(t)
 	t.Parallel()

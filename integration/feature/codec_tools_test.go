@@ -54,6 +54,28 @@ func TestP8_CopiesExportsAndEdits(t *testing.T) {
 	}
 }
 
+// P8: an import keeps an exported envelope as it is, and encodes a payload that was corrected in the clear.
+func TestP8_ImportWithACodec(t *testing.T) {
+	t.Parallel()
+	plain, ctx := NewClientEnv(t), t.Context()
+	keyed := withCodecKeys(t, plain, 1)
+	exported, err := keyed.ExportTasks(ctx, []pgqueue.TaskID{enqueueCharge(t, keyed, 1)})
+	NoError(t, err)
+	var item struct{ Payload json.RawMessage }
+	NoError(t, json.Unmarshal(exported[0].Request, &item))
+	for _, payload := range []json.RawMessage{item.Payload, json.RawMessage(Show(cardCharge{cardSecret, 2}))} {
+		r := pgqueue.Request{TaskName: "charge", Payload: payload}
+		NoError(t, ErrorOf(keyed.Import(ctx, r, nil)))
+		NoError(t, ErrorOf(keyed.ImportMany(ctx, []pgqueue.Request{r}, []json.RawMessage{nil})))
+	}
+	wantSame(t, "runs without the key", len(drainCharges(t, plain, returnCard)), 0)
+	outcomes := drainCharges(t, keyed, returnCard)
+	wantSame(t, "runs with the key", len(outcomes), 5)
+	for _, o := range outcomes {
+		WantInOutput(t, string(o.Result), cardSecret)
+	}
+}
+
 // interruptedCodec calls a function before it encodes a value.
 type interruptedCodec struct {
 	pgqueue.Codec

@@ -113,6 +113,11 @@ var repairs = []Mutation{
 		Tests: "TestQ56_KeyedChildrenThatSpawnEachOther",
 	},
 	{
+		Name:  "original retried beside its discarded copy",
+		Edits: []Edit{{"_explain_duplicates", "v_next, p_task_ids) c", "v_next, null) c"}},
+		Tests: "TestQ56_CopiedTasks",
+	},
+	{
 		Name:  "awaited duplicate skipped silently",
 		Edits: []Edit{{"_explain_duplicates", "e.kind = 'child' and v_replacements ? e.task_id::text", "e.kind = 'child'"}},
 		Tests: "TestQ56_WarnsOfAwaitedDuplicates",

@@ -469,12 +469,16 @@ func TestQ53_OutdatedPayloadIsReported(t *testing.T) {
 			q.failVersions(2, latestItem)
 			q.says(0, outdated, "", "retry --name send --yes"+all)
 		},
+		"schema 38 stored the tasks, and they are kept": func(q importEnv) {
+			q.failVersions(2, latestItem)
+			Exec(q.t, q.Pool, "update pgqueue.task set requested_at = null where namespace = $1::text", q.NS)
+			WantInOutput(q.t, q.run("", "copy --name send --keep-original --yes"+all), "this newer payload will not run")
+			q.wantRuns("1euro")
+		},
 		"schema 38 stored the tasks": func(q importEnv) {
 			q.failVersions(2, latestItem)
 			Exec(q.t, q.Pool, "update pgqueue.task set requested_at = null where namespace = $1::text", q.NS)
 			q.says(0, "(line 2): the key was taken earlier in the import", q.run("", "export"), importLines)
-			q.wantRuns("1euro")
-			WantInOutput(q.t, q.run("", "copy --name send --keep-original --yes"+all), "this newer payload will not run")
 			q.wantRuns("1euro")
 			q.says(1, "on_duplicate", "", "copy --name send --merge {} --yes"+all)
 			q.run("", `copy --status FAILED --set-options {"on_duplicate":"LATEST"} --yes`+all)

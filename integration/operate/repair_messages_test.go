@@ -18,10 +18,10 @@ func TestQ32_SecondCopyIsAnnounced(t *testing.T) {
 	id := failFirst(t, e, "")[0].String()
 	first := Value[string](t, e.Pool, "select task_id::text from pgqueue.copy_task($2, '1', discard_original => true, namespace => $1)", e.NS, id)
 	WantInOutput(t, cli.Run(t, "", "copy", id, "--set-payload", "1", "--dry-run"), "1 because the same copy exists already")
-	WantInOutput(t, cli.Run(t, "", "copy", id, "--set-payload", "2", "--dry-run"), "1 task was copied before")
-	WantInOutput(t, cli.Run(t, "", "copy", id, "--set-payload", "2"), "COPIED", "the earlier copy "+first)
+	WantInOutput(t, cli.Run(t, "", "copy", id, "--set-payload", "2", "--keep-original", "--dry-run"), "1 task was copied before")
+	WantInOutput(t, cli.Run(t, "", "copy", id, "--set-payload", "2", "--keep-original"), "COPIED", "the earlier copy "+first)
 	ui := e.UI(t, pgqueueui.Options{AllowWrite: true})
-	ui.Get(t, "/operate?do=copy&id="+id, http.StatusOK, "1 task was copied before")
+	ui.Get(t, "/operate?do=copy&id="+id, http.StatusOK, "a copy has taken over its work")
 	done := ui.Send(t, http.MethodPost, "/operate", url.Values{"do": {"copy"}, "id": {id}, "new_payload": {"3"}}, nil)
 	ui.Get(t, done.RedirectPath(t), http.StatusOK, "the earlier copy "+first)
 }

@@ -117,20 +117,12 @@ func TestQ41_Replacement(t *testing.T) {
 		"a copy does not wait for a dead letter": func(t *testing.T, q repairEnv) {
 			q.DeclareRefund(t, false)
 			lease := q.Lease(t, time.Hour)
-			copyStartsAtOnce := func() {
-				t.Helper()
-				order, letter := q.FailedOrder(t)
-				q.Complete(t, q.Pool, q.Claim(t, q.Pool, lease, q.replaceAfterPreview(t, order), "default"))
-				q.WantStatus(t, letter, gen.TaskStatusReady)
-			}
-			copyStartsAtOnce()
-			Exec(t, q.Pool, "select pgqueue.open_lease('other types', '1 hour', '{*}', task_names => '{order}', namespace => $1::text)", q.NS)
-			copyStartsAtOnce()
-			Exec(t, q.Pool, `select pgqueue.open_lease('refunds', '1 hour', '{refunds}', namespace => $1::text),
-				pgqueue.pause_queue('refunds', namespace => $1::text)`, q.NS)
-			copyStartsAtOnce()
+			Exec(t, q.Pool, "select pgqueue.pause_queue('refunds', namespace => $1::text)", q.NS)
+			order, letter := q.FailedOrder(t)
+			q.Complete(t, q.Pool, q.Claim(t, q.Pool, lease, q.replaceAfterPreview(t, order), "default"))
+			q.WantStatus(t, letter, gen.TaskStatusReady)
 		},
-		"a copy waits for a compensation in another queue that has started or has a worker": func(t *testing.T, q repairEnv) {
+		"a copy waits for a compensation in another queue, even if that has no worker": func(t *testing.T, q repairEnv) {
 			q.DeclareRefund(t, false)
 			lease := q.Lease(t, time.Hour)
 			order, refund := q.FailedOrder(t)
@@ -141,7 +133,6 @@ func TestQ41_Replacement(t *testing.T) {
 			q.Wake(t)
 			q.RunInOrder(t, copied)
 
-			Exec(t, q.Pool, "select pgqueue.open_lease('refunds', '1 hour', '{refunds}', namespace => $1::text)", q.NS)
 			order, refund = q.FailedOrder(t)
 			copied = q.replaceAfterPreview(t, order)
 			q.WantDue(t)

@@ -16,7 +16,7 @@ import (
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
-// copiedState assigns each column of task, and each UUID column of another table, to a row of the table in docs/operate/repairs.md. A copy must
+// copiedState assigns each column of task, and each UUID column of another table, to a row of the table in docs/reference/copies.md. A copy must
 // have the original's value in the columns of task whose row says "Kept".
 var copiedState = map[string]string{
 	"Type, payload, metadata and options":  "name queue priority max_attempts payload metadata policy",
@@ -52,7 +52,7 @@ const notTaskState = `namespace claimable counted requeued_at audit_part.id audi
 // documentedColumns returns the columns that the rows of the manual's table stand for, and those of task that it says are kept.
 func documentedColumns(t *testing.T) (all, kept []string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/operate/repairs.md")
+	page, err := os.ReadFile("../../docs/reference/copies.md")
 	NoError(t, err)
 	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| (Kept|Taken over|Refused|Dropped).* \| (Kept|Dropped)`).FindAllStringSubmatch(string(page), -1) {
 		columns := strings.Fields(copiedState[row[1]])
@@ -91,7 +91,7 @@ func TestQ42_TableCoversSchema(t *testing.T) {
 					and (c.relname = 'task' or a.atttypid in ('uuid'::regtype, 'uuid[]'::regtype))`))
 			for _, column := range slices.Concat(columns, listed) {
 				if !slices.Contains(listed, column) {
-					t.Errorf("decide what a copy and an export do with %s, in docs/operate/repairs.md and copiedState", column)
+					t.Errorf("decide what a copy and an export do with %s, in docs/reference/copies.md and copiedState", column)
 				} else if !slices.Contains(columns, column) {
 					t.Errorf("there is no column %s", column)
 				}

@@ -1,4 +1,5 @@
-// Package envelope reads and writes the JSON object in which a codec's output is stored. See "Format" in docs/guide/secrets.md.
+// Package envelope reads and writes the JSON object in which a codec's output is stored. See "Envelope format" in
+// docs/reference/guarantees.md.
 package envelope
 
 import (

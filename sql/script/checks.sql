@@ -49,7 +49,7 @@ begin
 		raise exception 'subscription % replicates the queue into this database: upgrade the publisher first, or tasks would be lost',
 				quote_ident(v_subscription)
 			using hint = 'Nothing was changed. Try again when the subscription has caught up with the publisher''s upgrade, or drop it if '
-				'it is no longer used. See "Upgrading a replica" in docs/operate/copies.md.';
+				'it is no longer used. See "Upgrading a replica" in docs/operate/backups.md.';
 	end if;
 end
 $$;

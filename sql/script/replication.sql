@@ -9,7 +9,7 @@ begin
 	end if;
 {{- if and .From (lt .From .Version) }}
 	select string_agg(distinct format(
-		E'Publication %I includes the queue. Run pgqueue migrate on each subscriber now: see "Upgrading a replica" in docs/operate/copies.md.\n',
+		E'Publication %I includes the queue. Run pgqueue migrate on each subscriber now: see "Upgrading a replica" in docs/operate/backups.md.\n',
 		t.pubname), '') into v_notes
 	from pg_publication_tables t
 	where t.schemaname = 'pgqueue';

@@ -22,7 +22,7 @@ import (
 // A difference is an accepted deviation from the release. It replaces text in one file of the release's checks, so that the check passes
 // while everything else in it is still enforced. It has either Step or Unpromised.
 type difference struct {
-	// Step quotes the changelog's upgrade step for a change in something that the release's manual showed.
+	// Step quotes the upgrade page's step for a change in something that the release's manual showed.
 	Step string
 	// Unpromised says why no step is needed: the check relies on something internal, or on a result not gaining a column or field.
 	Unpromised string
@@ -82,7 +82,7 @@ func run(root, only, dir string) (err error) {
 	return nil
 }
 
-// requireSteps fails unless each difference quotes the changes since the release, or says why it needs no upgrade step.
+// requireSteps fails unless each difference quotes an upgrade step, or says why it needs none.
 func requireSteps(listed []difference, changes string) error {
 	changes = strings.Join(strings.Fields(changes), " ") // a quotation may span lines
 	for _, d := range listed {
@@ -90,7 +90,7 @@ func requireSteps(listed []difference, changes string) error {
 			return fmt.Errorf("the listed difference in %s needs either Step or Unpromised", d.File)
 		}
 		if !strings.Contains(changes, d.Step) {
-			return fmt.Errorf("the listed difference in %s quotes %q, which CHANGELOG.md lacks above the last release", d.File, d.Step)
+			return fmt.Errorf("the listed difference in %s quotes %q, which the upgrade page lacks", d.File, d.Step)
 		}
 	}
 	return nil

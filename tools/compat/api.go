@@ -55,7 +55,7 @@ func apiLosses(released, current map[string]*types.Package) []fact {
 				continue
 			}
 			names := strings.Fields(changedName.ReplaceAllString(changedName.FindString(change.Message), "$1 $2"))
-			if path != "pgqueue" { // the changelog writes the names of the main package without a qualifier
+			if path != "pgqueue" { // the upgrade page writes the names of the main package without a qualifier
 				names = slices.Insert(names, 0, old.Name())
 			}
 			found = append(found, fact{text: path + "." + strings.ReplaceAll(change.Message, module+"/", ""), names: names, goPackage: path})

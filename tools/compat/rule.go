@@ -33,8 +33,8 @@ func lost(released, current []fact) []fact {
 	return slices.DeleteFunc(slices.Clone(released), func(f fact) bool { return !missing[f.text] || missing[f.parent] })
 }
 
-// missingSteps applies the rule: if a section of the release's manual shows the names of a loss, then an entry of the changelog must have
-// them too. It returns one message for each set of names that no entry has.
+// missingSteps applies the rule: if a section of the release's manual shows the names of a loss, then an entry of the upgrade page must
+// have them too. It returns one message for each set of names that no entry has.
 func missingSteps(losses []fact, manual []string, changes string) []string {
 	entries := entryNames(changes)
 	missing := map[string][]string{}

@@ -11,8 +11,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: shop-worker}
     spec:
-      # At least the worker's drain timeout (30 s by default) plus 15 s. With Kubernetes' default of 30 s, a long task loses an attempt.
-      terminationGracePeriodSeconds: 50
+      # At least the worker's drain timeout (20 s by default) plus 10 s.
+      terminationGracePeriodSeconds: 30
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true

@@ -47,7 +47,8 @@ begin
 	if cardinality(v_explained) = 0 then
 		return v_ids;
 	end if;
-	v_continued := pgqueue._continued_tasks(p_namespace, array(select e.task_id from unnest(v_explained) e));
+	v_continued := array(
+		select c.task_id from pgqueue._continued_tasks(p_namespace, array(select e.task_id from unnest(v_explained) e), null) c);
 	select e.task_id, case when e.task_id = any (v_continued) then 'it has a copy already'
 		else 'the new task would lack its ' || array_to_string(array_remove(e.state, 'window key'), ' and ') end as problem
 	into v_task

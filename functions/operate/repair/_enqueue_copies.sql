@@ -1,6 +1,6 @@
 -- Implements copy_task and replace_originals. It enqueues the resolved p_requests, links each new task to its element of p_task_ids, which
 -- the caller has locked, and returns the receipts and the queues to notify. If a receipt has an error, the caller must raise it.
--- p_replace: whether to end the originals first, and pass on what the table in docs/operate/repairs.md lists.
+-- p_replace: whether to end the originals first, and pass on what the table in docs/reference/copies.md lists.
 -- p_items: see _on_enqueued. The other parameters are only for a single copy. p_hash: the hash of its arguments. p_target_id: see
 -- _meet_holders. p_join_groups: see _end_originals.
 -- Previews repeat these rules in internal/ops/waitgraph/rehearsal.go. Change both: TestRepairModel compares them.
@@ -40,7 +40,7 @@ begin
 		end if;
 		select e.sequenced, e.woken into v_sequenced, woken from pgqueue._end_originals(p_namespace, p_task_ids,
 			case when p_target_id is null then v_ids else array[p_target_id] end, p_join_groups, p_now) e;
-		v_failures := pgqueue._failure_tasks_to_await(p_namespace, p_task_ids, array(select q.queue from unnest(p_requests) q), p_now);
+		v_failures := pgqueue._failure_tasks_to_await(p_namespace, p_task_ids, array(select q.queue from unnest(p_requests) q));
 		foreach r in array p_requests loop
 			r.sequence_key := case when v_kept[r.ordinal] is not true then r.sequence_key end; -- or the enqueue would append an entry
 			r.awaits := coalesce(r.awaits, case when v_failures[r.ordinal] is not null then 'end' end);

@@ -2,7 +2,8 @@
 -- It follows the rules of copy_task and _enqueue for keys, and TestRepairModel compares it with them.
 create or replace function pgqueue._explain_copy_requests(
 	p_namespace text, p_task_ids uuid[], p_payload jsonb, p_patch jsonb, p_merge jsonb, p_options jsonb, p_now timestamptz,
-	out task_id uuid, out refusal text, out sequence_key text, out key_hashes uuid[], out holder_ids uuid[], out newer_id uuid)
+	out task_id uuid, out refusal text, out sequence_key text, out key_hashes uuid[], out holder_ids uuid[], out newer_id uuid,
+	out continued_by uuid)
 returns setof record
 language plpgsql
 stable
@@ -21,6 +22,7 @@ declare
 	v_targets uuid[];
 	v_newest jsonb; -- by key. Of the values that are aggregated for one key, an object keeps the last
 	v_compared uuid[];
+	v_continued jsonb; -- by task
 	v_holders text[]; -- arrays as text, because their lengths differ
 begin
 	select array_agg(c.original_id),
@@ -37,6 +39,7 @@ begin
 	from ({{ template "former holders" }}) n;
 	-- A failed run of a schedule with catch_up is not compared with the other runs, so neither is a copy that keeps its key.
 	v_compared := array(select d.task_id from pgqueue._newer_requests(p_namespace, v_ids, '{}', p_now, true) d);
+	select jsonb_object_agg(c.task_id, to_jsonb(c)) into v_continued from pgqueue._continued_tasks(p_namespace, v_ids, null) c;
 	return query
 	select r.id,
 		coalesce(
@@ -52,9 +55,11 @@ begin
 			where o.namespace = p_namespace and o.id = r.id and (n.at, n.id) > ({{ template "payload time" "o" }}, o.id)
 				and not (o.status in ('FAILED', 'LOST', 'DISCARDED') and o.lock_key is not distinct from r.lock_key
 					and o.id not in (select unnest(v_compared)))
-			limit 1)
+			limit 1),
+		case when (r.latest and k.copy_key = r.lock_key) is not true then k.copy_id end
 	from unnest(v_ids, v_errors, v_sequence_keys, v_hashes, v_windows, v_import_windows, v_latest, v_targets, v_holders)
 		r (id, error, sequence_key, lock_key, window_hash, import_window, latest, target_id, holder_ids)
-	cross join lateral jsonb_to_record(v_newest -> r.lock_key::text) n (id uuid, at timestamptz);
+	cross join lateral jsonb_to_record(v_newest -> r.lock_key::text) n (id uuid, at timestamptz)
+	cross join lateral jsonb_to_record(v_continued -> r.id::text) k (copy_id uuid, copy_key uuid);
 end
 $$;

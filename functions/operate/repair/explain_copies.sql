@@ -22,7 +22,7 @@ begin
 	if explain_copies.resolve then
 		return query
 		select e.task_id, e.waits_for_group, e.past_expiry, e.replaceable, e.joins_groups, e.failure_type, e.state, e.earlier_copy_id,
-			r.refusal, r.sequence_key, r.key_hashes, r.holder_ids, r.newer_id
+			r.refusal, r.sequence_key, r.key_hashes, r.holder_ids, r.newer_id, r.continued_by
 		from pgqueue._explain_copies(v_namespace, explain_copies.task_ids, v_now) with ordinality e
 		join pgqueue._explain_copy_requests(v_namespace, explain_copies.task_ids, explain_copies.payload, explain_copies.patch,
 			explain_copies.merge_patch, explain_copies.options, v_now) r on r.task_id = e.task_id

@@ -172,6 +172,8 @@ func (c *copying) rehearseReplacements(ctx context.Context, r *rehearsed) error 
 		case unfit[e.TaskID]:
 		case e.Refusal != nil:
 			r.refused.add(e.TaskID, *e.Refusal)
+		case e.ContinuedBy != nil:
+			r.refused.add(e.TaskID, copiedReason)
 		case !keys.free(e):
 			r.refused.add(e.TaskID, "another task or an earlier copy has the copy's key")
 		case !rehearsal.Replace(e.TaskID, keys.sequence(e), takesOver(c.options, e)):

@@ -3,6 +3,7 @@ package lastrelease
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,9 +11,9 @@ import (
 	"strings"
 )
 
-// Find returns the commit of the last release of the repository in root, and the sections of the working tree's changelog that are above
-// that release's heading.
-func Find(root string) (commit, changes string, err error) {
+// Find returns the commit of the last release of the repository in root, and the upgrade steps since then: the upgrade pages to which the
+// working tree's changelog links above that release's heading.
+func Find(root string) (commit, steps string, err error) {
 	list, err := os.ReadFile(filepath.Join(root, "tools/compat/releases.txt"))
 	if err != nil {
 		return "", "", err
@@ -27,8 +28,27 @@ func Find(root string) (commit, changes string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	changes, err = changesSince(string(released), string(current))
-	return commit, changes, err
+	changes, err := changesSince(string(released), string(current))
+	if err != nil {
+		return "", "", err
+	}
+	steps, err = linkedSteps(os.DirFS(root), changes)
+	return commit, steps, err
+}
+
+var upgradePage = regexp.MustCompile(`docs/upgrade/\d+\.md`)
+
+// linkedSteps returns the text of the upgrade pages that changes links to.
+func linkedSteps(files fs.FS, changes string) (string, error) {
+	var pages []string
+	for _, path := range upgradePage.FindAllString(changes, -1) {
+		page, err := fs.ReadFile(files, path)
+		if err != nil {
+			return "", err
+		}
+		pages = append(pages, string(page))
+	}
+	return strings.Join(pages, "\n"), nil
 }
 
 // versionHeading matches a heading only as far as its version, because the rest gains the commit after the release.

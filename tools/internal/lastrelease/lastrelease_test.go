@@ -1,6 +1,9 @@
 package lastrelease
 
-import "testing"
+import (
+	"testing"
+	"testing/fstest"
+)
 
 func TestChangesSince(t *testing.T) {
 	const introduction, older = "# Changelog\n\nIntroduction.\n", "\n## 0.1.0 (schema 1, commit abc)\n\nOlder.\n"
@@ -15,5 +18,17 @@ func TestChangesSince(t *testing.T) {
 	}
 	if got, err := changesSince(released, introduction+older); err == nil {
 		t.Errorf("got %q from a changelog without the release's heading", got)
+	}
+}
+
+func TestLinkedSteps(t *testing.T) {
+	files := fstest.MapFS{"docs/upgrade/46.md": {Data: []byte("Old.")}, "docs/upgrade/47.md": {Data: []byte("New.")}}
+	for changes, want := range map[string]string{"No steps.": "", "Read [this](docs/upgrade/47.md#names).": "New."} {
+		if got, err := linkedSteps(files, changes); got != want || err != nil {
+			t.Errorf("%q: got %q and %v, want %q", changes, got, err, want)
+		}
+	}
+	if got, err := linkedSteps(files, "Read [this](docs/upgrade/45.md)."); err == nil {
+		t.Errorf("got %q from a page that does not exist", got)
 	}
 }

@@ -284,7 +284,7 @@ class Retry(Action):
             yield f"The newer task {latest} has had the same key. A retry runs the old arguments."
         elif keyed and (latest := keyed["newer_id"]) and latest not in (newer, *copies):
             yield f"The newer task {latest} has had its own or its parent's key, so its work may be done twice."
-        elif keyed and keyed["reason"] and not keyed["newer_id"]:
+        elif keyed and keyed["reason"] and not (keyed["newer_id"] or newer or copies):
             yield f"Work may be done twice, because {keyed['reason']}."
         if task["failure_task_status"] == "READY":
             yield "A retry discards its failure task, which has not started."
