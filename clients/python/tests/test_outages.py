@@ -36,7 +36,7 @@ def message(kind: bytes, body: bytes) -> bytes:
 
 
 @contextmanager
-def failing_server(code: str, severity: str) -> Iterator[str]:
+def failing_server(code: str, severity: str, routine: str = "") -> Iterator[str]:
     """Yields the URL of a server that answers a query with this error, in another language, and stays connected."""
 
     def serve() -> None:
@@ -46,7 +46,7 @@ def failing_server(code: str, severity: str) -> Iterator[str]:
             greeting = b"".join(message(b"S", f"{setting}\0".encode()) for setting in settings)
             client.sendall(message(b"R", bytes(4)) + greeting + message(b"Z", b"I"))
             while client.recv(1 << 16).startswith(b"Q"):
-                error = f"SFEHLER\0V{severity}\0C{code}\0Mfailed\0\0"
+                error = f"SFEHLER\0V{severity}\0C{code}\0Mfailed\0R{routine}\0\0"
                 client.sendall(message(b"E", error.encode()) + message(b"Z", b"I"))
 
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -54,13 +54,14 @@ def failing_server(code: str, severity: str) -> Iterator[str]:
         yield f"postgres://test@127.0.0.1:{server.getsockname()[1]}/test?sslmode=disable"
 
 
+def query(driver: Any, url: str) -> None:
+    with closing(driver.connect(url, gssencmode="disable")) as db:
+        db.autocommit = True
+        db.cursor().execute("select")
+
+
 class Rule(unittest.TestCase):
     def test_the_shared_cases(self) -> None:
-        def query(driver: Any, url: str) -> None:
-            with closing(driver.connect(url, gssencmode="disable")) as db:
-                db.autocommit = True
-                db.cursor().execute("select")
-
         async def query_async(url: str) -> None:
             db = await asyncpg.connect(url)
             try:
@@ -78,6 +79,13 @@ class Rule(unittest.TestCase):
                         asyncio.run(query_async(url)) if driver is asyncpg else query(driver, url)
                     self.assertEqual(is_transient(raised.exception), case["outage"])
                     self.assertFalse(case["outage"] and is_bad_value(raised.exception))
+
+    def test_a_full_notification_queue_is_no_bad_value(self) -> None:
+        for driver in psycopg, psycopg2:
+            for routine, bad in ("PreCommit_Notify", False), ("convertJsonbArray", True):
+                with failing_server("54000", "ERROR", routine) as url, self.assertRaises(driver.Error) as raised:
+                    query(driver, url)
+                self.assertEqual(is_bad_value(raised.exception), bad)
 
     def test_errors_without_a_reply(self) -> None:
         for driver in psycopg, psycopg2:
@@ -214,3 +222,21 @@ class Messages(Relayed):
         self.assertGreaterEqual(sum("reset all" in sql for sql in sent), 3)
         for sql in sent:
             self.assertNotRegex(re.sub(r"(?s)\$\$.*?\$\$", "", sql), r"(^|;)\s*(re)?set\s(?!transaction)|^\s*begin")
+
+    def test_a_transaction_needs_no_privilege_on_plpgsql(self) -> None:
+        def write(task: pgqueue.Task) -> None:
+            for _ in range(2):
+                with task.transaction() as cursor:
+                    cursor.execute("select current_setting('app.tenant', true), set_config('app.tenant', 'a', false)")
+                    self.assertFalse(cursor.fetchone()[0])
+
+        role = f"worker_{self.namespace}"
+        self.db.execute(f"create role {role}; revoke usage on language plpgsql from public")
+        self.addCleanup(self.db.execute, f"drop owned by {role}; drop role {role}")
+        self.addCleanup(self.db.execute, "grant usage on language plpgsql to public")
+        self.value("select pgqueue.grant_worker(%s, %s)", role, self.namespace)
+        self.addCleanup(self.value, "select pgqueue.revoke_grants(%s, %s)", role, self.namespace)
+        self.settings["connect_params"]["options"] = f"-c role={role}"
+        self.enqueue("write")
+        with self.working(write):
+            self.assertEqual(self.outcome(), ("SUCCESSFUL", None))

@@ -91,6 +91,24 @@ class Batches(Relayed):
         self.assertEqual(self.statuses(ids[:4]), expected)
         self.assertEqual(len(self.relay.sessions), 1)
 
+    def test_a_lasting_error_holds_up_no_other(self) -> None:
+        def send(batch: list[writer.Pending]) -> Any:
+            if ids[0] in [pending.task_id for pending in batch]:
+                self.db.execute("do $$ begin raise 'a trigger refuses this task'; end $$")
+            return original(batch)
+
+        ids, original = self.claim(8), self.writer._send
+        self.writer._pauses = itertools.repeat(3600)  # of an outage
+        with patch.object(self.writer, "_send", send):
+            self.write(dict.fromkeys(ids))
+            self.assertEqual(self.statuses(ids[1:]), ["SUCCESSFUL"] * 7)
+        self.assertEqual(self.statuses(ids[:1]), ["SUCCESSFUL"])
+
+    def test_the_end_of_an_outage_is_noticed_before_the_lease_is_closed(self) -> None:
+        """A shutdown hands back the tasks whose outcomes are unwritten."""
+        with patch("random.uniform", max):
+            self.assertEqual(max(itertools.islice(self.writer._pauses, 20)), 0.5)
+
     def test_a_stalled_call_holds_up_no_other(self) -> None:
         lock = "select pg_advisory_xact_lock(hashtext(%s)) as done"
         with patch.object(gate, "STALLED", 0.05), ThreadPoolExecutor(gate.MAX_CALLS) as threads, self.db.transaction():
@@ -156,6 +174,23 @@ class Workers(Relayed):
         # With Django, the end of a handler first lets the loop start the calls that it has passed to create_task.
         with patch("worker.aio.uses_django", bool), self.running(handler):
             self.eventually(lambda: self.state(second) == "SUCCESSFUL 1")
+
+    def test_on_outcome_can_run_a_coroutine_while_the_loop_is_busy(self) -> None:
+        async def handler(task: pgqueue.AsyncTask) -> None:
+            if task.payload:
+                self.eventually(lambda: told and told[0]._awaiting)
+
+        def on_outcome(task: pgqueue.Task, *_: object) -> None:
+            told.append(task)
+            task.run_coroutine(asyncio.sleep(0))
+
+        told: list[pgqueue.Task] = []
+        self.enqueue("t", priority=1)
+        self.enqueue("t", True)
+        self.settings["exit_when_empty"] = True
+        with patch("worker.aio.uses_django", bool), patch("worker.execution.spawn", side_effect=spawn) as spawned:
+            pgqueue.Worker(self.config(), {"t": handler}, on_outcome=on_outcome).run()
+        self.assertEqual((spawned.call_count, len(told)), (2, 2))
 
     def test_tasks_that_get_no_thread_are_handed_back(self) -> None:
         def spawn_once(target: Any, *args: object) -> None:

@@ -13,8 +13,10 @@ from .errors import sqlstate
 # DISCARD ALL would drop the plans of the queue's functions, and cannot share a message with the commit. In a message of
 # its own, a transaction pooler could send the reset to another session. Some poolers refuse a message that has
 # both RESET and other statements, unless it is inside a block.
-RESET = """do $$ begin reset all; reset session authorization; reset role; end $$; close all; unlisten *;
-    select pg_advisory_unlock_all(); discard temp; discard sequences; """
+SETTINGS = "reset all; reset session authorization; reset role;"
+OTHER_STATE = "close all; unlisten *; select pg_advisory_unlock_all(); discard temp; discard sequences; "
+RESET = f"do $$ begin {SETTINGS} end $$; {OTHER_STATE}"
+PLAIN_RESET = f"{SETTINGS} {OTHER_STATE}"  # for a database in which not every role may run a block
 ROLLED_BACK = "the transaction was rolled back after an earlier error"
 
 
@@ -53,10 +55,10 @@ class Connection:
         """Whether the error is just a timeout or a full disk, which leaves the session usable."""
         return sqlstate(error) in ("57014", "55P03", "53100") and is_idle(self.raw)
 
-    def commit(self, first: str) -> None:
+    def commit(self, first: str, reset: str = RESET) -> None:
         """In autocommit mode, it also undoes what was done to the session. Deferred triggers may take any time."""
         driver = self._driver
-        then = RESET + driver.session_setup if self.raw.autocommit else driver.after_commit
+        then = reset + driver.session_setup if self.raw.autocommit else driver.after_commit
         try:
             # In a failed transaction, COMMIT alone would roll back without an error. first fails, and skips it.
             self.query(f"{first}; commit; {then}", [], math.inf)

@@ -46,7 +46,6 @@ class Database:
         self.config = config
         self.timeout = config.lease / 3  # leaves time for a heartbeat after one call has hung
         self.retry_pause = min(1, config.lease / 10)
-        self.longest_pause = min(4, config.lease / 8)  # between the repeats of a call
         self.driver = load(config.driver)
         self.lag = Lag()
         self.pool = Pool(config, self.timeout, self.lag)
@@ -85,7 +84,7 @@ class Database:
         self, subject: str, call: Callable[[], T], until: Callable[[], float], stop: threading.Event | None = None
     ) -> T:
         """Repeats an idempotent call during an outage, up to the time that until returns. stop ends only a pause."""
-        pauses = growing_pauses(self.longest_pause)
+        pauses = growing_pauses(self.retry_pause)
         while True:
             try:
                 return call()

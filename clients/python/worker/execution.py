@@ -111,7 +111,7 @@ class Executor:
 
     def _on_job_done(self, run: Run, _: object) -> None:
         """Ends a cancelled run. Only by now is it known whether the application has also cancelled the worker."""
-        if run.task._awaiting:
+        if run.ending is None or isinstance(run.ending[1], asyncio.CancelledError):
             run.task._note_cancellation()
             self._leave_loop(run, run.ending or (None, asyncio.CancelledError()))
 

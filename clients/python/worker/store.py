@@ -10,7 +10,7 @@ from typing import Any, Protocol, TypeVar
 from . import branch
 from .cleanup import uncommitted_writes
 from .completion import complete_in, session_of
-from .connection import RESET, Connection, is_idle
+from .connection import PLAIN_RESET, RESET, Connection, is_idle
 from .database import READ_COMMITTED, Database
 from .drivers import IDLE, Cursor
 from .errors import Stopped, Timeout, is_transient, translate
@@ -27,6 +27,7 @@ T = TypeVar("T")
 # The timeout releases guard's lock if this host disappears.
 SETUP = f"""{HOLD};
     select pg_backend_pid() as pid, to_json(now()) #>> '{{}}' as started,
+        has_language_privilege('public', 'plpgsql', 'usage') as allows_blocks,
         set_config('idle_in_transaction_session_timeout', %s, true)"""
 # Some poolers themselves answer a message that starts with BEGIN. Here BEGIN continues the message's transaction.
 BEGIN = f"{READ_COMMITTED}begin; {SETUP}"
@@ -102,7 +103,7 @@ class DatabaseStore:
             ended = loan.end(self._db.timeout)
             # A new branch, so that no call joins the commit.
             with branch.nested(), self._interruptible(connection), guard.closing() as closing:
-                connection.commit(closing)
+                connection.commit(closing, RESET if backend.allows_blocks else PLAIN_RESET)
         except BaseException:
             connection.close()  # rolls back
             if connection.interrupted or lent.interrupted:

@@ -11,7 +11,7 @@ from time import monotonic
 from .backoff import growing_pauses
 from .child import Status
 from .database import Database
-from .errors import is_bad_value, sqlstate
+from .errors import is_bad_value, is_transient, sqlstate
 from .lease import array
 from .outcome import UnstorableResult, outcome
 
@@ -92,7 +92,9 @@ class Writer:
         self._new: list[Pending] = []
         self._running = self._closed = False
         self._failed: list[Pending] = []  # only the writer's thread uses it
-        self._retry_at, self._pauses = -math.inf, growing_pauses(db.longest_pause)
+        # Shorter than the pauses of close_lease, which hands back the tasks whose outcomes are unwritten.
+        self._longest_pause = db.retry_pause / 2
+        self._retry_at, self._pauses = -math.inf, growing_pauses(self._longest_pause)
 
     def start(self) -> None:
         with self._changed:
@@ -106,12 +108,6 @@ class Writer:
             if len(self._new) == 1:
                 self.start()  # a stuck handler can return after close(), and its outcome gets one try
                 self._changed.notify()
-
-    def retry_now(self) -> None:
-        """Ends the pause, because the server is known to be back."""
-        with self._changed:
-            self._retry_at = -math.inf
-            self._changed.notify()
 
     def close(self) -> None:
         with self._changed:
@@ -147,7 +143,7 @@ class Writer:
             self._failed = without(self._failed, locked)
             self._attempt(self._check_locks, locked)
         elif self._attempt(self._write, take_batch(due, self._failed)) or not self._failed:
-            self._pauses = growing_pauses(self._db.longest_pause)
+            self._pauses = growing_pauses(self._longest_pause)
 
     def _attempt(self, call: Callable[[list[Pending]], None], batch: list[Pending]) -> bool:
         try:
@@ -158,17 +154,19 @@ class Writer:
         return True
 
     def _on_error(self, batch: list[Pending], error: Exception) -> None:
-        first, locked, refused = batch[0], sqlstate(error) == "55P03", is_bad_value(error)
+        """An error that any outcome would meet pauses all retries. Another pauses only the outcome at fault."""
+        first, locked = batch[0], sqlstate(error) == "55P03"
         for pending in batch:
             pending.limit, pending.locked = max(1, len(batch) // 2), locked
-        if not (locked or refused):
+        if (is_transient(error) and not locked) or sqlstate(error) == "42501":
             others = f" and {len(batch) - 1} more" if len(batch) > 1 else ""
             log.warning("task %s%s: %s: %s", first.task_id, others, first.function, error)
             if self._retry_at <= monotonic():
                 self._retry_at = monotonic() + next(self._pauses)
         elif len(batch) == 1:
-            if refused:
+            if not locked:
                 log.warning("task %s: %s: %s", first.task_id, first.function, error)
+            if is_bad_value(error):
                 first.refused(error)
             first.postpone(self._db.retry_pause)
         self._failed += batch
