@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -100,7 +101,7 @@ func (l *losses) warnOfOutdated(ctx context.Context, a *app, c *pgqueue.Client) 
 		return nil
 	}
 	outdated, err := bulk.Outdated(ctx, c, l.latest)
-	if denied(err) { // a producer may import, but not read tasks
+	if conn.Denied(err) { // a producer may import, but not read tasks
 		a.note("this role cannot check whether newer LATEST payloads have run since the export")
 		return nil
 	}

@@ -249,3 +249,16 @@ func TestQ38_SetBasedActions(t *testing.T) {
 		},
 	})
 }
+
+// A role that may call only the functions for single tasks can use the commands, and a limit above the maximum is only an upper bound.
+func TestQ38_CommandsWithManualGrantsAndHighLimit(t *testing.T) {
+	t.Parallel()
+	owner, e := NewCLIEnv(t, CLIBinary(t))
+	support, role := cliAsRole(t, e, gen.RoleKindReader)
+	Exec(t, e.Pool, "grant execute on function pgqueue.retry, pgqueue.cancel to "+Quoted(role))
+	Exec(t, e.Pool, "select pgqueue.enqueue('send') from generate_series(1, 2)")
+	WantInOutput(t, owner.Run(t, "", "discard", "--all", "--yes", "--limit", fmt.Sprint(2*bulk.MaxTasks)), "2 DISCARDED")
+	WantInOutput(t, support.Run(t, "", "retry", "--status", "DISCARDED", "--yes"), "2 RETRIED")
+	support.Fails(t, 1, "", "permission denied for function discard\n", "discard", "--all", "--yes")
+	WantInOutput(t, support.Run(t, "", "cancel", "--all", "--yes"), "2 DISCARDED")
+}

@@ -88,3 +88,9 @@ func sqlState(err error) string {
 	}
 	return ""
 }
+
+// Denied reports whether the role lacks a privilege for the call that returned err.
+func Denied(err error) bool {
+	server := ServerError(err)
+	return server != nil && server.Code == codeInsufficientPrivilege
+}

@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/internal/ops/bulk"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
@@ -48,11 +47,6 @@ func (s *Handler) askAgain(r *http.Request, problem error, show func(*http.Reque
 
 func isWrongInput(err error) bool {
 	return errors.Is(err, pgqueue.ErrInvalidArgument) || errors.Is(err, pgqueue.ErrInvalidKey)
-}
-
-func lacksPrivilege(err error) bool {
-	server := conn.ServerError(err)
-	return server != nil && server.Code == "42501"
 }
 
 // showIn loads a page with show, and fills its form with the submission.

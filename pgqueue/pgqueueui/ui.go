@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -186,7 +187,7 @@ func (s *Handler) describe(err error) (status int, text string) {
 		status = http.StatusConflict
 	case errors.Is(err, pgqueue.ErrInvalidArgument), errors.Is(err, pgqueue.ErrInvalidKey):
 		status = http.StatusBadRequest
-	case lacksPrivilege(err):
+	case conn.Denied(err):
 		status = http.StatusForbidden
 	}
 	return status, s.options.Explain(err)

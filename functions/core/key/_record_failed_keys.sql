@@ -16,19 +16,14 @@ declare
 	v_ids uuid[];
 	v_keys uuid[];
 	v_times timestamptz[];
-	v_outdated boolean;
 begin
-	select array_agg(t.task_id), array_agg(t.key), array_agg(t.requested_at), bool_or(f.key is not null)
-	into v_ids, v_keys, v_times, v_outdated
+	select array_agg(t.task_id), array_agg(t.key), array_agg(t.requested_at) into v_ids, v_keys, v_times
 	from unnest(p_tasks) t
 	left join lateral (
 		select o.key, o.requested_at, o.done from pgqueue.failed_key o where o.namespace = p_namespace and o.task_id = t.task_id limit 1
 	) f on true
 	where (f.key = t.key and f.requested_at = t.requested_at and not f.done) is not true;
-	if not v_outdated then -- a plain insert is faster, and the locks on the tasks keep others from inserting their rows
-		insert into pgqueue.failed_key (namespace, task_id, key, requested_at)
-		select p_namespace, t.id, t.key, t.requested_at from unnest(v_ids, v_keys, v_times) t (id, key, requested_at);
-	elsif v_outdated then
+	if v_ids is not null then
 		insert into pgqueue.failed_key as o (namespace, task_id, key, requested_at)
 		select p_namespace, t.id, t.key, t.requested_at from unnest(v_ids, v_keys, v_times) t (id, key, requested_at)
 		on conflict (namespace, task_id) do update

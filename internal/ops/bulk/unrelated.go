@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pgqueue/pgqueue/internal/conn"
 	"github.com/pgqueue/pgqueue/pgqueue"
 )
 
@@ -52,6 +53,9 @@ func (r *run) changeChunk(ctx, calls context.Context, ids []pgqueue.TaskID, chan
 	var done []pgqueue.TaskID
 	if err == nil {
 		done, err = p.many.call(calls, slices.DeleteFunc(slices.Clone(ids), func(id pgqueue.TaskID) bool { return slices.Contains(stale, id) }))
+	}
+	if conn.Denied(err) { // a role with manual grants may still be allowed the single calls
+		return
 	}
 	for _, id := range done {
 		changed[id] = true
