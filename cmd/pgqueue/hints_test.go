@@ -18,8 +18,8 @@ import (
 // that no command has.
 func TestHintsNameFlags(t *testing.T) {
 	t.Parallel()
-	// These have no equivalent in the CLI, or are JSON members there too.
-	sqlOnly := strings.Fields(`await_any_signal declare_task delete_namespace expires_at explain_duplicates grant_producer
+	// These have no equivalent in the CLI, are JSON members there too, or are arguments that it always passes.
+	sqlOnly := strings.Fields(`await_any_signal declare_task delete_namespace discard_original expires_at explain_duplicates grant_producer
 		on_duplicate on_failure open_lease pg_signal_backend pg_terminate_backend role_grant skip_duplicates task_type transaction_isolation`)
 	hint := regexp.MustCompile(`hint(?: text)? :?= (?:'[^']*'|[^';])*`)
 	literal, sqlName, flag := regexp.MustCompile(`'[^']*'`), regexp.MustCompile(`\b[a-z]+(_[a-z]+)+\b`), regexp.MustCompile(`--[a-z-]+`)

@@ -15,7 +15,7 @@ func TypeName(err error) string {
 	if err == nil {
 		return ""
 	}
-	if f, ok := err.(interface{ OriginalType() string }); ok { //nolint:errorlint // the recursion below examines wrapped errors
+	if f, ok := err.(interface{ OriginalType() string }); ok {
 		return f.OriginalType()
 	}
 	name := fmt.Sprintf("%T", err)

@@ -3,7 +3,7 @@
 create or replace function pgqueue._unmatched_tasks(p_namespace text, p_task_ids uuid[])
 returns uuid[]
 language plpgsql
-volatile
+stable
 as $$
 declare
 	v_page_size constant integer := 10000;

@@ -23,7 +23,7 @@ func TestChangesSince(t *testing.T) {
 
 func TestLinkedSteps(t *testing.T) {
 	files := fstest.MapFS{"docs/upgrade/46.md": {Data: []byte("Old.")}, "docs/upgrade/47.md": {Data: []byte("New.")}}
-	for changes, want := range map[string]string{"No steps.": "", "Read [this](docs/upgrade/47.md#names).": "New."} {
+	for changes, want := range map[string]string{"No steps.": "", "Read [this](docs/upgrade/47.md#removed-names).": "New."} {
 		if got, err := linkedSteps(files, changes); got != want || err != nil {
 			t.Errorf("%q: got %q and %v, want %q", changes, got, err, want)
 		}
