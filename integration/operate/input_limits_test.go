@@ -33,7 +33,7 @@ func cliDeepValues(t *testing.T, bin string) {
 		WantInOutput(t, s.Run(t, "", "task", id, "--json"), `"payload":`+quote+"{", text[len(`{"a": `):]+quote+",")
 		WantInOutput(t, s.Run(t, "", "export", "--status", "READY"), `"payload":`+strings.ReplaceAll(text, " ", ""))
 		s.Run(t, "", "copy", "--status", "READY", "--merge", `{"b":1}`, "--yes")
-		s.Run(t, "", "copy", id)
+		s.Run(t, "", "copy", id, "--keep-original")
 		if n := Value[int](t, e.Pool, "select count(*) from pgqueue.task_view where payload -> 'a' = $1::text::jsonb -> 'a'", text); n != 3 {
 			t.Errorf("%d tasks have the deep payload, want 3", n)
 		}

@@ -191,8 +191,10 @@ func TestUI_ActionsThatChangeNothing(t *testing.T) {
 	Exec(t, e.Pool, "select pgqueue.snooze($1, 1, '1 hour', namespace => $2)", id, e.NS)
 	site.Get(t, site.PostAction(t, "run", id, nil).RedirectPath(t), http.StatusOK, "had no effect", "Waits for signal")
 
-	for do, function := range map[string]string{"run": "run_now", "retry": "retry", "discard": "discard", "cancel": "cancel"} {
+	for _, function := range []string{"run_now", "retry", "discard_many"} {
 		Exec(t, e.Pool, "alter function pgqueue."+function+" rename to gone_"+function)
+	}
+	for _, do := range []string{"run", "retry", "discard", "cancel"} {
 		if got := site.PostAction(t, do, id, nil); got.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("%s with a database error: %s, want 503\n%s", do, got.Status, got.Text)
 		}
