@@ -147,7 +147,7 @@ class Previews(AdminCase):
 
     def test_a_change_after_the_preview_is_refused(self) -> None:
         broken, kept = end(enqueue()), end(enqueue())
-        page = self.act("retry", broken, kept)
+        page = self.act("retry_all", broken, kept)
         copy(broken)
         self.assertIn(f"Task {broken}: Its arguments have changed, or it has a new warning", text(self.confirm(page)))
         waiting = enqueue("price", payload=10, active_key="k", on_duplicate="LATEST")
