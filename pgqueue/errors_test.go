@@ -1,7 +1,9 @@
 package pgqueue
 
 import (
+	"encoding/json"
 	"errors"
+	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,11 +20,22 @@ func TestWrap_RaceOnCitus(t *testing.T) {
 }
 
 func TestUnstorable_LimitsOfTheServer(t *testing.T) {
-	for routine, want := range map[string]bool{
-		"convertJsonbArray": true, "PreCommit_Notify": false, "GetNewTransactionId": false, "GetNewMultiXactId": false,
-	} {
-		if got := unstorable(&pgconn.PgError{Code: "54000", Routine: routine}); got != want {
-			t.Errorf("unstorable is %t for SQLSTATE 54000 from %s", got, routine)
+	text, err := os.ReadFile("../integration/testdata/outage_vectors.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var table struct {
+		Limits []struct {
+			Routine string `json:"routine"`
+			Refused bool   `json:"refused"`
+		} `json:"limits"`
+	}
+	if err := json.Unmarshal(text, &table); err != nil || len(table.Limits) == 0 {
+		t.Fatalf("%d cases, %v", len(table.Limits), err)
+	}
+	for _, c := range table.Limits {
+		if got := unstorable(&pgconn.PgError{Code: "54000", Routine: c.Routine}); got != c.Refused {
+			t.Errorf("unstorable is %t for SQLSTATE 54000 from %s", got, c.Routine)
 		}
 	}
 }

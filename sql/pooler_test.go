@@ -89,3 +89,16 @@ func TestL31_DetectRotatingPooler(t *testing.T) {
 		}
 	}
 }
+
+func TestL31_DetectPoolerWithoutPlpgsql(t *testing.T) {
+	slow.Long(t)
+	t.Parallel()
+	s := newDatabase(t)
+	connect := s.pooler(t, 1)
+	first, second := connect(), connect()
+	execute(t, s.as("postgres").connect(t), "revoke usage on language plpgsql from public")
+	withSecond := func(_ context.Context, f func(*pgx.Conn) error) error { return f(second) }
+	if _, shared, err := conn.DetectPooler(t.Context(), first, withSecond); err != nil || !shared {
+		t.Errorf("shared is %t; the error is %v", shared, err)
+	}
+}

@@ -3,14 +3,15 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import pg from 'pg';
 import { eventually, intercept, newPool, perform, pool, recorder, resultOf, rows, until, url, withWorker } from './fixture.js';
-import { isDisconnect, isTransient } from './worker/errors.js';
+import { isBadValue, isDisconnect, isTransient } from './worker/errors.js';
 import { awaitResult, enqueue, enqueueMany, Worker } from './worker/index.js';
 import { Lag } from './worker/lag.js';
 import { Throttle } from './worker/throttle.js';
 import { backoff } from './worker/time.js';
 
-const { cases } = JSON.parse(readFileSync(new URL('../../integration/testdata/outage_vectors.json', import.meta.url), 'utf8'));
+const { cases, limits } = JSON.parse(readFileSync(new URL('../../integration/testdata/outage_vectors.json', import.meta.url), 'utf8'));
 const serverError = (code, fields) => Object.assign(new Error(`error ${code}`), { code, severity: 'ERROR' }, fields);
 const diskFull = () => Promise.reject(serverError('53100'));
 const tasks = () => rows('select status, attempt from pgqueue.task');
@@ -29,6 +30,10 @@ test('one rule says what an outage is', () => {
     assert.deepEqual([isTransient(error), isDisconnect(error), isDisconnect({ original: error })], [outage, outage, outage], name);
     if (code !== 'XX000') assert.equal(isTransient(serverError(code, { severity: 'ВАЖНО' })), outage, `${name}, in another language`);
   }
+});
+
+test('a limit of the server is no refused value', () => {
+  for (const { routine, refused, name } of limits) assert.equal(isBadValue(serverError('54000', { routine })), refused, name);
 });
 
 test('the pause doubles up to a limit', (t) => {
@@ -55,6 +60,17 @@ test("a step's save is repeated for longer than the lease's length, and after th
   });
   await withWorker({ lease: 300 }, { charge: ({ steps }) => steps.run('charge', () => ++runs) }, async () => {
     assert.equal(await perform('charge', null, { timeout: 60, backoff: 0.001 }), 1);
+  });
+});
+
+test("a step's save that always times out fails the attempt", async (t) => {
+  const { query } = pg.Client.prototype;
+  t.mock.method(pg.Client.prototype, 'query', function slowSave(call, ...rest) {
+    const text = call.text?.replace('from pgqueue.save_step', 'from pg_sleep(3600), pgqueue.save_step');
+    return query.call(this, text ? { ...call, text } : call, ...rest);
+  });
+  await withWorker({ lease: 3 }, { charge: ({ steps }) => steps.run('charge', () => 1) }, async () => {
+    await assert.rejects(perform('charge', null, { maxAttempts: 1 }), { status: 'FAILED', message: /statement timeout/ });
   });
 });
 

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import pg from 'pg';
-import { eventually, intercept, perform, recorder, until, withWorker } from './fixture.js';
+import { eventually, intercept, perform, pool, recorder, until, url as directUrl, withWorker } from './fixture.js';
 import { startPooler } from './pooler-fixture.js';
+import { sharesSession } from './worker/pooler.js';
 
 const ok = () => 1;
 
@@ -61,4 +62,26 @@ test('no message mixes SET, RESET or BEGIN with other statements', async (t) => 
   const several = sent().map((sql) => sql.replace(/\$\$.*?\$\$/gs, '')).filter((sql) => sql.includes(';'));
   assert.ok(several.some((sql) => sql.includes('commit;')));
   assert.deepEqual(several.filter((sql) => /(^|;)\s*(begin|reset|set(?! transaction))\s/.test(sql)), []);
+});
+
+test('a transaction and the test of a session need no privilege on plpgsql', async (t) => {
+  const role = `no_blocks_${process.pid}`;
+  await pool.query(`create role ${role}; select pgqueue.grant_worker('${role}'); revoke usage on language plpgsql from public`);
+  t.after(() => pool.query(`grant usage on language plpgsql to public; select pgqueue.revoke_grants('${role}');
+    drop owned by ${role}; drop role ${role}`));
+  const url = new URL(directUrl);
+  url.searchParams.set('options', `-c role=${role}`);
+  const setTenant = async (client) => (
+    (await client.query("select current_setting('app.tenant', true) as old, set_config('app.tenant', 'a', false)")).rows[0].old || null);
+  const write = async (task) => [await task.transaction(setTenant), await task.transaction(setTenant)];
+  await withWorker({ url: url.href }, { write }, async () => {
+    assert.deepEqual(await perform('write', null, { maxAttempts: 1 }), [null, null]);
+  });
+  const session = async () => {
+    const client = new pg.Client(url.href);
+    await client.connect();
+    t.after(() => client.end());
+    return async (sql) => (await client.query(sql)).rows;
+  };
+  assert.equal(await sharesSession(await session(), await session()), false);
 });

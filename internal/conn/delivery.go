@@ -76,8 +76,9 @@ func checkSession(ctx context.Context, conn *pgx.Conn, withTimeout func(context.
 	limited, cancel := withTimeout(ctx)
 	defer cancel()
 	token := rand.Text()
-	// The block hides the SET from PgDog, which would repeat it in every session that conn gets, and so look like a session pooler.
-	if _, err := conn.Exec(limited, "do $$ begin set pgqueue.listener = '"+token+"'; end $$"); err != nil { //sql:connection
+	// With a constant name, PgDog would repeat the setting in every session that conn gets, and so look like a session pooler.
+	write := "select pg_catalog.set_config(name, '" + token + "', false) from (values ('pgqueue.listener')) setting (name)" //sql:connection
+	if _, err := queryRow(limited, conn.PgConn(), write); err != nil {
 		return err
 	}
 	expect := func(ctx context.Context, c *pgx.Conn, wantToken bool) error {

@@ -194,7 +194,8 @@ export function isDisconnect(error) {
 export const isRefusedLogin = (error) => /^(28|3D|42)/.test(driverError(error).code);
 
 /**
- * Whether a value was rejected as invalid or too large. A full queue of notifications has the same SQLSTATE as a large value.
+ * Whether a value was rejected as invalid or too large. Some limits of the server have the same SQLSTATE as a large value.
  * @param {any} error
  */
-export const isBadValue = (error) => /^(22|54)/.test(sqlstate(error)) && error.routine !== 'PreCommit_Notify';
+export const isBadValue = (error) => /^(22|54)/.test(sqlstate(error))
+  && !['PreCommit_Notify', 'GetNewTransactionId', 'GetNewMultiXactId'].includes(error.routine);

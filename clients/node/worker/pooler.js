@@ -16,8 +16,8 @@ export const isDirect = (client, pid) => 'processID' in client && client.process
 export async function sharesSession(own, other) {
   const token = randomUUID();
   const sees = async (/** @type {Send} */ send) => (await send(READ_TOKEN))[0].token === token;
-  // The block hides the SET from PgDog, which would repeat it in every session and so look like a session pooler.
-  await own(`do $$ begin set pgqueue.listener = '${token}'; end $$`);
+  // With a constant name, PgDog would repeat the setting in every session, and so look like a session pooler.
+  await own(`select set_config(name, '${token}', false) from (values ('pgqueue.listener')) setting (name)`);
   for (let round = 0; round < ROUNDS; round++) {
     const leaked = await sees(other).catch(() => undefined); // a session pooler may have no second session
     // If the connections only alternated, a pooler that rotates two sessions would give each the same one every time.

@@ -18,8 +18,10 @@ import { TransactionMisuse } from './transaction-control.js';
 /** @typedef {Pick<DatabaseStore, 'call' | 'complete' | 'isCompleted' | 'children' | 'reportUsage' | 'transaction' | 'inTransaction' | 'idleSince'>} Store */
 
 // One message, so that a transaction pooler cannot lend the session out in between. DISCARD ALL would also drop prepared statements and plans.
-// PgDog refuses a message that has both RESET and other statements.
-const COMMIT_AND_RESET = `commit; close all; do $$ begin reset session authorization; reset role; reset all; end $$; unlisten *;
+// PgDog refuses a message that has both RESET and other statements, unless it is in a block. But a block needs a privilege.
+const RESET = 'reset session authorization; reset role; reset all';
+/** @param {boolean} inBlock */
+const commitAndReset = (inBlock) => `commit; close all; ${inBlock ? `do $$ begin ${RESET}; end $$` : RESET}; unlisten *;
   select pg_advisory_unlock_all(); discard temp; discard sequences`;
 
 /**
@@ -162,14 +164,17 @@ export class DatabaseStore {
   }
 
   /**
-   * Repeats a call during an outage, for as long as the lease is held.
+   * Repeats a call during an outage, for as long as the lease is held. It gives up once every try has exceeded a timeout of the server for
+   * the length of a lease.
    * @template T @param {() => Promise<T>} call @param {AbortSignal} signal ends the repeats, but not a call
    */
   async #persist(call, signal) {
-    for (let failures = 1; ; failures++) {
+    for (let failures = 1, timeoutsSince = now(); ; failures++) {
       try {
         return await call();
       } catch (error) {
+        if (!['57014', '25P04'].includes(sqlstate(error))) timeoutsSince = now();
+        else if (failures > 1 && now() - timeoutsSince > this.#db.config.lease) throw error;
         if (!isTransient(error) || !this.#lease.held() || this.#db.closed.aborted) throw error;
         await pause(backoff(failures, this.#db.config.lease), signal);
         if (signal.aborted) throw error;
@@ -207,7 +212,7 @@ export class DatabaseStore {
       await loan.settle(this.#db.config.lease);
       loan.control.check();
       const clean = revoke();
-      await commit(client, open.marker);
+      await commit(client, backend.allows_blocks, open.marker);
       reusable = clean && !backend.customized;
       return result;
     } finally {
@@ -221,6 +226,7 @@ export class DatabaseStore {
   async #begin() {
     // The timeout releases guard's lock if this host disappears.
     const sql = `select pg_backend_pid() as pid, extract(epoch from now())::text as started, ${this.#db.pool.customized} as customized,
+      has_language_privilege('public', 'plpgsql', 'usage') as allows_blocks,
       set_config('idle_in_transaction_session_timeout', ${literal(interval(this.#db.config.lease))}, true)`;
     const { signal } = this.#task;
     try {
@@ -236,11 +242,11 @@ export class DatabaseStore {
   }
 }
 
-/** @param {pg.Client} client @param {string} [marker] */
-async function commit(client, marker) {
+/** @param {pg.Client} client @param {boolean} allowsBlocks @param {string} [marker] */
+async function commit(client, allowsBlocks, marker) {
   try {
     // In a failed transaction, COMMIT alone would roll back without an error. The first statement fails, and skips it.
-    await client.query(`${marker ? `close ${marker}` : 'select'}; ${COMMIT_AND_RESET}`);
+    await client.query(`${marker ? `close ${marker}` : 'select'}; ${commitAndReset(allowsBlocks)}`);
   } catch (cause) {
     if (sqlstate(cause) === '25P02') throw new Error('the transaction was rolled back after an earlier error', { cause });
     throw sqlstate(cause) === '34000' ? new TransactionMisuse(`${COMPLETION_UNDONE} or step`, { cause }) : cause;

@@ -25,6 +25,7 @@ from relay import Relayed
 from worker.backoff import growing_pauses
 from worker.connection import Connection
 from worker.connector import FULL
+from worker.delivery import Delivery
 from worker.errors import is_bad_value, is_transient
 from worker.loop import spawn
 
@@ -80,12 +81,13 @@ class Rule(unittest.TestCase):
                     self.assertEqual(is_transient(raised.exception), case["outage"])
                     self.assertFalse(case["outage"] and is_bad_value(raised.exception))
 
-    def test_a_full_notification_queue_is_no_bad_value(self) -> None:
+    def test_a_limit_of_the_server_is_no_bad_value(self) -> None:
         for driver in psycopg, psycopg2:
-            for routine, bad in ("PreCommit_Notify", False), ("convertJsonbArray", True):
+            for case in json.loads(VECTORS.read_text())["limits"]:
+                routine = case["routine"]
                 with failing_server("54000", "ERROR", routine) as url, self.assertRaises(driver.Error) as raised:
                     query(driver, url)
-                self.assertEqual(is_bad_value(raised.exception), bad)
+                self.assertEqual(is_bad_value(raised.exception), case["refused"], routine)
 
     def test_errors_without_a_reply(self) -> None:
         for driver in psycopg, psycopg2:
@@ -132,6 +134,21 @@ class Retries(Relayed):
             self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
         self.assertEqual(len(self.runs), 1)
 
+    def test_a_save_that_always_times_out_fails_the_attempt(self) -> None:
+        def charge(task: pgqueue.Task) -> None:
+            task.steps.run("charge", self.runs.append)
+
+        def slow_save(connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
+            sql = sql.replace("from pgqueue.save_step", "from pg_sleep(3600), pgqueue.save_step")
+            return query(connection, sql, params, timeout)
+
+        query, self.settings["lease"] = Connection.query, 3
+        with patch.object(Connection, "query", slow_save), self.working(charge):
+            self.enqueue("charge", max_attempts=1)
+            status, error = self.outcome()
+        self.assertEqual(status, "FAILED")
+        self.assertIn("statement timeout", str(error))
+
     def test_an_outcome_is_offered_after_the_lease_is_lost(self) -> None:
         def charge(task: pgqueue.Task) -> None:
             self.runs.append(task.id)
@@ -149,7 +166,7 @@ class Retries(Relayed):
 
     def test_nothing_is_reclaimed_right_after_the_lease_is_lost(self) -> None:
         self.settings["lease"] = 3600
-        with self.working(bool) as worker:
+        with patch("worker.worker.MAX_REAP_DELAY", 3600), self.working(bool) as worker:
             self.await_idle()
             self.assertTrue(worker._may_reap())
             (lost := worker._leases[0]).expires_at = 0
@@ -164,8 +181,25 @@ class Retries(Relayed):
                 self.db.execute("update pgqueue.lease set expires_at = now() - interval '1 h' where id = %s", [dead])
                 self.eventually(lambda: asked.call_count >= 3)
             self.assertEqual(self.state(task_id), "RUNNING 1")
-            worker._reap_at = 0
+            worker._db.outage_at -= 3600
             self.eventually(lambda: self.state(task_id) == "READY 1")
+
+    def test_nothing_is_reclaimed_right_after_a_short_outage(self) -> None:
+        self.settings["lease"] = 3600
+        with patch("worker.worker.MAX_REAP_DELAY", 3600), self.working(bool) as worker:
+            self.await_idle()
+            self.assertTrue(worker._may_reap())
+            self.failing = "pgqueue.heartbeat"
+            (lease := worker._leases[0]).renew_now()
+            self.eventually(lambda: self.failures > 1)
+            self.failing = None
+            self.assertEqual((lease.held(), worker._may_reap()), (True, False))
+
+    def test_a_drain_reclaims_nothing_right_after_an_outage(self) -> None:
+        self.settings["exit_when_empty"] = True
+        with patch.object(pgqueue.Worker, "_may_reap", return_value=False), self.working(bool):
+            self.eventually(lambda: self.relay.count("reap_lost") or self.relay.count("poll") > 5)
+        self.assertEqual(self.relay.count("reap_lost"), 0)
 
     def test_a_shutdown_does_not_wait_for_the_end_of_an_outage(self) -> None:
         def charge(_: pgqueue.Task) -> None:
@@ -238,5 +272,7 @@ class Messages(Relayed):
         self.addCleanup(self.value, "select pgqueue.revoke_grants(%s, %s)", role, self.namespace)
         self.settings["connect_params"]["options"] = f"-c role={role}"
         self.enqueue("write")
-        with self.working(write):
+        with self.working(write) as worker:
             self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
+            with worker._db.pool.connection() as connection:
+                self.assertFalse(Delivery(worker._db)._shares_session(connection))

@@ -46,6 +46,7 @@ class Database:
         self.config = config
         self.timeout = config.lease / 3  # leaves time for a heartbeat after one call has hung
         self.retry_pause = min(1, config.lease / 10)
+        self.outage_at = float("-inf")  # when a call on a lease has last met an outage
         self.driver = load(config.driver)
         self.lag = Lag()
         self.pool = Pool(config, self.timeout, self.lag)
@@ -80,15 +81,28 @@ class Database:
                 connection.prepared = None
         return self._run(connection, sql, params, self.timeout)
 
+    def note_error(self, error: Exception) -> None:
+        """Takes the error of a call on a lease. A lock or a timeout shows no outage that other workers share."""
+        if is_transient(error) and sqlstate(error) not in ("55P03", "57014"):
+            self.outage_at = monotonic()
+
     def persist(
         self, subject: str, call: Callable[[], T], until: Callable[[], float], stop: threading.Event | None = None
     ) -> T:
-        """Repeats an idempotent call during an outage, up to the time that until returns. stop ends only a pause."""
-        pauses = growing_pauses(self.retry_pause)
+        """Repeats an idempotent call during an outage, up to the time that until returns. stop ends only a pause.
+
+        It also gives up once every try has exceeded a timeout of the server for the length of a lease.
+        """
+        pauses, timeouts_since, repeated = growing_pauses(self.retry_pause), monotonic(), False
         while True:
             try:
                 return call()
             except self.driver.errors as error:
+                if sqlstate(error) not in ("57014", "25P04"):
+                    timeouts_since = monotonic()
+                elif repeated and monotonic() - timeouts_since > self.config.lease:
+                    raise
+                repeated = True
                 if not is_transient(error) or (left := until() - monotonic()) <= 0:
                     raise
                 if (stop or threading.Event()).wait(min(next(pauses), left)) or self.pool.closed:

@@ -8,6 +8,8 @@ from .database import Database
 from .errors import is_transient
 
 log = logging.getLogger("pgqueue")
+# With a constant name, PgDog would repeat the setting in every session, and so look like a session pooler.
+WRITE_TOKEN = "select pg_catalog.set_config(name, %s, false) from (values ('pgqueue.listener')) setting (name)"
 READ_TOKEN = "select pg_catalog.current_setting('pgqueue.listener', true) as token"
 ROUNDS = 5
 MAX_FAILURES = 3  # of LISTEN in a row. A pooler can refuse it with an error that looks like an outage
@@ -51,8 +53,7 @@ class Delivery:
         def sees_token(reader: Connection) -> bool:
             return bool(reader.query(READ_TOKEN, [], timeout)[0].token == token)
 
-        # The block hides the SET from PgDog, which would repeat it in every session and so look like a session pooler.
-        connection.query(f"do $$ begin set pgqueue.listener = '{token}'; end $$", [], timeout)
+        connection.query(WRITE_TOKEN, [token], timeout)
         with self._db.pool.connection() as other:
             # If the connections only alternated, a pooler that rotates two sessions would always give each the same.
             return any(

@@ -239,7 +239,8 @@ def is_transient(error: BaseException) -> bool:
 
 
 def is_bad_value(error: BaseException) -> bool:
-    """Whether a value was rejected as invalid or too large. A full notification queue has the same SQLSTATE."""
-    if getattr(getattr(error, "diag", None), "source_function", None) == "PreCommit_Notify":
+    """Whether a value was rejected as invalid or too large. Some limits of the server have the same SQLSTATE."""
+    routine = getattr(getattr(error, "diag", None), "source_function", None)
+    if routine in ("PreCommit_Notify", "GetNewTransactionId", "GetNewMultiXactId"):
         return False
     return isinstance(error, UnicodeError) or (sqlstate(error).startswith(("22", "54")) and not is_transient(error))

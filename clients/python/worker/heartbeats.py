@@ -42,7 +42,8 @@ class Heartbeats:
             if not self._done.is_set() and lease.take_heartbeat():
                 try:
                     self._send(lease, connection, timeout)
-                except Exception:
+                except Exception as error:
+                    self._db.note_error(error)
                     lease.renew_now()
                     raise
 
@@ -66,6 +67,7 @@ class Heartbeats:
                     self.send_due(connection)
                 self.replace_silent_listener()
             except Exception as error:
+                self._db.note_error(error)
                 if not self._done.is_set():
                     log.warning("heartbeat: retrying: %s", error)
                 self._done.wait(jittered(self._db.retry_pause))
