@@ -128,7 +128,7 @@ func (a *arguments) bind() {
 }
 
 // delay returns the SQL argument. Zero makes a task that LATEST replaces due, whereas nil leaves its start time as it is.
-// A window tells the two apart unless the request is LATEST, and released clients opened theirs with nil.
+// A window tells the two apart unless the request is LATEST, and stored windows were opened with nil.
 func (r *Request) delay() *time.Duration {
 	if r.hasDelay && r.RunAfter.IsZero() && (r.Latest || r.WindowKey == "") {
 		return new(r.Delay)
