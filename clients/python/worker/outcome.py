@@ -1,11 +1,10 @@
 """Turns a handler's result or error into the call that records it."""
 
-import traceback
-
 from .arguments import as_value
 from .error_copy import message_of, storable
 from .errors import Discard, RetryAfter, Snooze
 from .notices import warn_once
+from .traces import format_trace
 
 Outcome = tuple[str, dict[str, object]]  # a SQL function and its arguments
 MAX_LISTED_STEPS = 5
@@ -51,17 +50,13 @@ def outcome(result: str | None, error: BaseException | None) -> Outcome:
         return "complete", {"result": result}
     if isinstance(error, Snooze):
         return "snooze", {"delay": error.delay}
-    try:
-        trace = traceback.format_exception(error)
-    except Exception:  # it reads attributes of the error, whose __getattr__ may raise anything
-        trace = traceback.format_tb(error.__traceback__)
     message = message_of(error) or type(error).__name__
     if note := vars(error).get("pgqueue_note"):
         message += f" ({note})"
     return "fail", {
         "error": storable(message),
         "error_type": vars(error).get("pgqueue_error_type", type(error).__name__),
-        "error_trace": storable("".join(trace)),
+        "error_trace": storable(format_trace(error)),
         "discard": isinstance(error, Discard),
         "retry_after": error.delay if isinstance(error, RetryAfter) else None,
     }
