@@ -4,6 +4,7 @@ import builtins
 import traceback
 import unittest
 from collections.abc import Callable
+from concurrent.futures import Future
 from functools import partial
 from unittest.mock import patch
 
@@ -60,3 +61,12 @@ class Traces(unittest.TestCase):
         with patch.object(traces, "format_tb", side_effect=traceback.format_tb) as formatted:
             texts = [traces.format_trace(caught(partial(int, text))) for text in "ab"]
         self.assertEqual(([text[-3] for text in texts], formatted.call_count), (["a", "b"], 1))
+
+    def test_an_exception_that_is_raised_again_does_not_fill_the_cache(self) -> None:
+        traces._stacks.clear()
+        failed: Future[None] = Future()
+        failed.set_exception(OSError())
+        for _ in range(50):
+            text = traces.format_trace(error := caught(failed.result))
+        self.assertEqual(text, "".join(traceback.format_exception(error)))
+        self.assertLessEqual(max(map(len, traces._stacks)), 100)

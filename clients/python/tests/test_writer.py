@@ -175,41 +175,43 @@ class Workers(Relayed):
         with patch("worker.aio.uses_django", bool), self.running(handler):
             self.eventually(lambda: self.state(second) == "SUCCESSFUL 1")
 
-    def test_a_backlog_takes_one_write_for_each_claim(self) -> None:
-        async def handler(_: pgqueue.AsyncTask) -> None:
-            self.value("select 1")  # hands over the GIL
+    def test_an_outcome_does_not_wait_for_the_on_outcome_of_another_task(self) -> None:
+        def handler(task: pgqueue.Task) -> None:
+            if task.id == second:
+                reporting.wait(PATIENCE)
 
-        self.settings |= {"concurrency": 20, "exit_when_empty": True}
-        pgqueue.enqueue_many(self.db, [pgqueue.Request("t")] * 60, namespace=self.namespace)
-        with patch("worker.aio.uses_django", bool), patch("sys.getswitchinterval", return_value=PATIENCE):
-            pgqueue.Worker(self.config(), {"t": handler}).run()
-        sql = "select count(distinct (started_at, finished_at)) from pgqueue.task where namespace = %s"
-        self.assertLessEqual(self.value(sql, self.namespace), 6)  # 3, unless a notification has split a claim
-
-    def test_a_slow_on_outcome_holds_up_no_claim_or_outcome(self) -> None:
         def on_outcome(task: pgqueue.Task, *_: object) -> None:
             if task.id == first:
-                self.eventually(lambda: self.state(last) == "SUCCESSFUL 1")
+                reporting.set()
+                self.eventually(lambda: self.state(second) == "SUCCESSFUL 1")
                 told.append(task.id)
 
         told: list[str] = []
-        first, *_, last = [self.enqueue("t", priority=-i) for i in range(5)]
-        self.settings |= {"concurrency": 2, "exit_when_empty": True}
-        pgqueue.Worker(self.config(), {"t": bool}, on_outcome=on_outcome).run()
+        first, second, reporting = self.enqueue("t"), self.enqueue("t"), threading.Event()
+        self.settings["exit_when_empty"] = True
+        with patch("sys.getswitchinterval", return_value=2 * PATIENCE):
+            pgqueue.Worker(self.config(), {"t": handler}, on_outcome=on_outcome).run()
         self.assertEqual(told, [first])
 
-    def test_the_jobs_of_a_new_worker_share_a_session(self) -> None:
-        with closing(Database(self.config())) as database, patch.object(maintenance, "START", PATIENCE):
-            jobs = maintenance.Maintenance(database, done := threading.Event())
-            jobs.report(maintenance.JOBS)
-            with ThreadPoolExecutor(len(maintenance.JOBS)) as threads:
-                threads.map(jobs.run, maintenance.JOBS)
-                try:
-                    self.eventually(lambda: self.relay.count("run_job") >= len(maintenance.JOBS))
-                finally:
-                    done.set()
-                    jobs.release()
-        self.assertEqual(len(self.relay.sessions), 1)
+    def test_the_jobs_of_a_new_worker_do_not_wait_for_each_other(self) -> None:
+        """A worker that stops after one task would skip those that wait, such as the schedules."""
+        jobs = maintenance.Maintenance(database := Database(self.config()), done := threading.Event())
+        together = threading.Barrier(len(maintenance.JOBS), done.set, PATIENCE)
+        jobs.report(maintenance.JOBS)
+
+        def query(*_: object) -> None:
+            together.wait()
+            raise ConnectionError
+
+        with (
+            closing(database),
+            patch.object(database, "query", query),
+            patch.object(maintenance, "monotonic", side_effect=itertools.count(0, -2 * PATIENCE)),  # no wait runs out
+        ):
+            for job in maintenance.JOBS:
+                spawn(jobs.run, job)
+            self.addCleanup(done.set)
+            self.assertTrue(done.wait(PATIENCE))
 
     def test_on_outcome_can_run_a_coroutine_while_the_loop_is_busy(self) -> None:
         async def handler(task: pgqueue.AsyncTask) -> None:

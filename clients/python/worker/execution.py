@@ -10,7 +10,6 @@ from functools import partial
 from typing import Any
 
 from .aio import AsyncHandler, is_async
-from .burst import Burst
 from .caller import calling
 from .child import Status
 from .cleanup import isolate_task
@@ -21,7 +20,7 @@ from .patches.names import NameCheck
 from .shared_threads import Owner, set_owner
 from .store import DatabaseStore
 from .task import Ending, Handler, Hook, Task
-from .writer import CLAIM, Recorded
+from .writer import Recorded
 
 log = logging.getLogger("pgqueue")
 THREAD_PAUSE = 1  # seconds before the next attempt to start a thread for a task that has run
@@ -53,13 +52,12 @@ class Executor:
     def check_libraries(self) -> None:
         self._names.run()
 
-    def start(self, runs: deque[Run], loop: Loop, starting: Burst) -> None:
+    def start(self, runs: deque[Run], loop: Loop) -> None:
         """Removes the runs that it has started. It fails if the process is out of threads."""
         jobs: list[Job] = []
         try:
             while runs:
                 run = runs[0]
-                starting.expect([CLAIM])  # each time, because a large claim outlasts a wait
                 handler: Any = self.handlers.get(run.task.name, self.fallback)
                 if self.hooks or run.earlier or not is_async(handler):  # a hook may block
                     spawn(self._execute, run, handler)
@@ -73,8 +71,7 @@ class Executor:
                 runs.popleft()
         finally:
             if jobs:
-                starting.expect([begun := asyncio.sleep(0)])  # it ends after the first step of each handler
-                loop.start([*jobs, (begun, lambda _: starting.end(begun))])
+                loop.start(jobs)
 
     def _execute(self, run: Run, handler: Any = None) -> None:
         """Runs in a new thread: the whole task, or what is left of it after its handler has run on the event loop."""

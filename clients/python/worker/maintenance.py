@@ -2,8 +2,7 @@
 
 import logging
 import random
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable
 from threading import Event, Lock
 from time import monotonic
 from uuid import uuid4
@@ -18,7 +17,6 @@ log = logging.getLogger("pgqueue")
 JOBS = ("reap", "schedules", "wake", "archive", "prune", "watch")
 STALE = 1.5  # seconds after the last report of overdue jobs, when a poll asks for the next
 UNWATCHED = 2.5  # seconds after it, when the job watch asks because no poll has
-START = 0.5  # seconds for which the jobs of a new worker take turns
 
 
 def log_warnings(overdue: Iterable[str]) -> None:
@@ -39,7 +37,7 @@ class Maintenance:
         self._reported_at = monotonic() - STALE
         self._listed: dict[str, float] = {}  # since when every report has listed a job
         self._reluctance = random.uniform(1, 2)  # so that workers do not all take over at once
-        self._lock, self._turn = Lock(), Lock()
+        self._lock = Lock()
 
     def runner(self) -> str | None:
         """Returns the argument with which a poll asks for the overdue jobs, if it should."""
@@ -64,16 +62,13 @@ class Maintenance:
         columns = "extract(epoch from next_run)::float8 as pause, overdue, lost"
         sql, params = self._db.statement("run_job", {"runner": self._runner, "job": job}, columns)
         pause: float | None = None
-        timeout, turns_end = self._db.timeout, monotonic() + START
+        timeout = self._db.timeout
         while not self._wait(job, pause):
             if job == "reap" and not self._may_reap():
                 pause = self._db.retry_pause
                 continue
             try:
-                with self._taking_turns(turns_end):
-                    if self._done.is_set():
-                        return
-                    [row] = self._db.query(sql, params, timeout)
+                [row] = self._db.query(sql, params, timeout)
                 log_lost(row.lost)
                 log_warnings(row.overdue)
                 self._overdue[job].clear()
@@ -83,16 +78,6 @@ class Maintenance:
                 if not self._done.is_set():
                     log.warning("%s: %s", job, error)
                 pause, timeout = jittered(1), min(2 * timeout, 60)  # a slow step must eventually finish
-
-    @contextmanager
-    def _taking_turns(self, until: float) -> Iterator[None]:
-        """All jobs can be due at the start. Each would open a session, which compiles the same functions again."""
-        has_turn = self._turn.acquire(timeout=max(0, until - monotonic()))
-        try:
-            yield
-        finally:
-            if has_turn:
-                self._turn.release()
 
     def _wait(self, job: str, pause: float | None) -> bool:
         """Waits for the pause or, without one, until the job is overdue. Returns whether done is set."""

@@ -5,6 +5,7 @@ from types import TracebackType
 from typing import Any
 
 MAX_STACKS = 256
+MAX_FRAMES = 100  # of a cached stack. That of a stored exception grows each time it is raised
 _stacks: dict[tuple[object, ...], list[str]] = {}
 
 
@@ -36,6 +37,8 @@ def format_stack(traceback: TracebackType | None) -> list[Any]:
         code = step.tb_frame.f_code  # its equality ignores the file
         places.append((code.co_filename, code, step.tb_lineno, step.tb_lasti))
         step = step.tb_next
+    if len(places) > MAX_FRAMES:
+        return format_tb(traceback)
     if (lines := _stacks.get(key := tuple(places))) is None:
         if len(_stacks) >= MAX_STACKS:
             _stacks.clear()

@@ -3,12 +3,12 @@
 import logging
 import math
 import re
+import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from time import monotonic
 
 from .backoff import growing_pauses
-from .burst import Burst, let_finish
 from .child import Status
 from .database import Database
 from .errors import is_bad_value, is_transient, sqlstate
@@ -17,7 +17,6 @@ from .outcome import UnstorableResult, outcome
 
 log = logging.getLogger("pgqueue")
 Recorded = tuple[Status, BaseException | None]  # the task's new status, and the error that was stored
-CLAIM = "claim"  # the part of Writer.starting that the dispatcher ends
 MAX_BATCH, MAX_BATCH_TEXT = 1000, 1 << 20  # outcomes and characters
 LOCK_WARNING = 5  # seconds for which an outcome waits for a lock before that is logged
 MAX_PLAIN_RESULT = 16384  # characters, which stay below 1 MiB even if all are numbers such as 1e+99
@@ -86,9 +85,9 @@ class Writer:
 
     def __init__(self, db: Database) -> None:
         self._db = db
-        # With a backlog, writes and claims take turns, so that neither splits the other's batch.
-        self.leaving = Burst()  # the runs whose outcomes are written, until their slots are free
-        self.starting = Burst()  # the claim that fills those slots, until its handlers have begun
+        # Held while the tasks of a claim are started. Each new thread hands over the GIL, so the writer would otherwise
+        # get a turn for every short task. It lets the holder go on for as long as the interpreter lets any thread.
+        self.expecting = threading.Lock()
         self._changed = threading.Condition()
         self._new: list[Pending] = []
         self._running = self._closed = False
@@ -120,7 +119,8 @@ class Writer:
             with self._changed:
                 while not (self._new or self._closed) and (left := self._next_retry() - monotonic()) > 0:
                     self._changed.wait(min(left, threading.TIMEOUT_MAX))
-            let_finish(self.leaving, self.starting)
+            if self.expecting.acquire(timeout=sys.getswitchinterval()):
+                self.expecting.release()
             with self._changed:
                 new, self._new = self._new, []
                 if self._closed and not (new or self._failed):
@@ -186,9 +186,7 @@ class Writer:
         self._failed += batch
 
     def _write(self, batch: list[Pending]) -> None:
-        statuses = self._send(batch)
-        self.leaving.expect((pending.task_id, pending.lease_number) for pending in batch)
-        for pending, status in zip(batch, statuses, strict=True):
+        for pending, status in zip(batch, self._send(batch), strict=True):
             if status is None:
                 log.warning("task %s: the attempt had already ended", pending.task_id)
             pending.done(None if status is None else (status, pending.error))
