@@ -268,7 +268,7 @@ func TestUI_MissingPrivilege(t *testing.T) {
 	e := NewEnv(t, RealClock)
 	id, role := e.Create(t, e.Active("k")), e.Role(t, "reader")
 	e.Grant(t, gen.RoleKindReader, role, e.NS)
-	client, err := pgqueue.NewClient(t.Context(), e.DB.Pool(t, LoginAs(role)), pgqueue.Config{Namespace: e.NS})
+	client, err := pgqueue.NewClient(t.Context(), e.DB.DirectPool(t, LoginAs(role)), pgqueue.Config{Namespace: e.NS})
 	NoError(t, err)
 	got := ServeUI(t, client, pgqueueui.Options{AllowWrite: true}).PostAction(t, "discard", id, nil)
 	if got.StatusCode != http.StatusForbidden {
