@@ -102,7 +102,7 @@ func TestL47_UnwrittenOutcomesAreBounded(t *testing.T) {
 	})
 }
 
-// L47: an outcome that fails like an outage, although the server is available, does not hold up the others for good, and is kept.
+// L47: an outcome that fails like an outage, although the server is available, is kept, and does not block the others indefinitely.
 func TestL47_OneOutcomeKeepsTimingOut(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()

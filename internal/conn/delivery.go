@@ -105,7 +105,7 @@ func checkSession(ctx context.Context, conn *pgx.Conn, withTimeout func(context.
 	return expect(limited, conn, true)
 }
 
-// exec runs LISTEN or UNLISTEN. If that is refused twice in a row, it logs a warning and makes the listener stop listening for good.
+// exec runs LISTEN or UNLISTEN. If that is refused twice in a row, it logs a warning and the listener stops listening permanently.
 //
 // PgDog refuses with FATAL 58000, which it also sends when it is busy. So that error counts although it is an outage, and one is not enough.
 func (l *listener) exec(ctx context.Context, conn *pgx.Conn, command, channel string) error {
