@@ -24,8 +24,6 @@ T = TypeVar("T")
 # Some poolers refuse a message that has both SET or RESET and other statements. SET TRANSACTION does not count.
 READ_COMMITTED = "set transaction isolation level read committed; "
 SETUP = READ_COMMITTED + "select pg_catalog.set_config('statement_timeout', %s, true)"
-# Otherwise each session would still plan the first five executions of a prepared statement.
-PLAN_ONCE = ", pg_catalog.set_config('plan_cache_mode', 'force_generic_plan', true)"
 OUTCOMES = "complete", "complete_many", "fail_many", "snooze"
 PREPARED = "poll", "complete_many", "fail_many"  # parsing and planning would be a third of their cost
 TIMED = "poll", "heartbeat", *OUTCOMES  # their round trips show whether the server is slow
@@ -61,10 +59,9 @@ class Database:
         with self._gate.passing(), self.pool.connection() as connection:
             return self._run(connection, sql, params, timeout or self.timeout)
 
-    def _run(self, connection: Connection, sql: str, params: list[object], timeout: float, more: str = "") -> list[Any]:
-        """more continues the list of settings."""
+    def _run(self, connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
         limit = interval(timeout * self.lag.stretch(self.timeout))
-        return connection.query(f"{SETUP}{more}; {sql}", [limit, *params], timeout)
+        return connection.query(f"{SETUP}; {sql}", [limit, *params], timeout)
 
     def _run_prepared(self, connection: Connection, name: str, sql: str, params: list[object]) -> list[Any]:
         if self.direct and connection.prepared is not None:
@@ -73,7 +70,7 @@ class Database:
                 connection.prepared.add(name)  # even a rollback keeps it
                 execute = f"prepare {name} as {numbered(sql, params)}; {execute}"
             try:
-                return self._run(connection, execute, params, self.timeout, PLAN_ONCE)
+                return self._run(connection, execute, params, self.timeout)
             except self.driver.errors as error:
                 if not (sqlstate(error).startswith(UNUSABLE_STATEMENT) and is_idle(connection.raw)):
                     raise
