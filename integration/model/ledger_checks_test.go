@@ -39,6 +39,10 @@ func (l *ledger) started(r row, at time.Time) func() {
 // checkRows checks that no task or payload is lost without a reason, and notes which tasks have ended.
 func (l *ledger) checkRows(events []event, before view) {
 	prune := slices.IndexFunc(events, func(ev event) bool { return ev.prunes() })
+	// One outcome can discard a dependent task, and a late success in the same transaction can revive it (G8). The view shows neither.
+	lateSuccess := slices.ContainsFunc(l.tasks, func(t labelled[string]) bool {
+		return before.status(t.value) == lost && l.entries[t.value].result != 0
+	})
 	for _, t := range l.tasks {
 		e, r, was := l.entries[t.value], l.view[t.value], before.status(t.value)
 		if e == nil {
@@ -68,7 +72,7 @@ func (l *ledger) checkRows(events []event, before view) {
 			differ("F1 discarded without a reason", "%s", e.id)
 		}
 		wasSettled := was != "" && !isPending(was)
-		if r.SupersededBy == "" && (wasSettled || !isPending(r.Status)) {
+		if r.SupersededBy == "" && (wasSettled || !isPending(r.Status) || lateSuccess && len(e.members) > 0) {
 			e.ended = l.now
 		}
 		e.key.revived = e.key.revived || wasSettled && r.Status != was && r.Status != discarded && was != lost
