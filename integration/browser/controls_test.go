@@ -189,6 +189,8 @@ func (s *survey) populate() (paths []string) {
 	s.exec("select pgqueue.set_fairness_weight('tenant:' || i, 2) from generate_series(1, 51) i")
 	s.exec("select pgqueue.enqueue('call', queue => 'mail', max_attempts => 1) from generate_series(1, 26)")
 	s.exec(s.expand("select pgqueue.fail(id, 1, 'HTTP ' || 499 + row_number() over ()) from pgqueue.claim(LEASE, '{mail}', 26)", "", ""))
+	s.exec("select pgqueue.enqueue('call', queue => 'mail', expires_after => '1 hour')") // it expires before its retry
+	s.exec(s.expand("select pgqueue.fail(id, 1, 'HTTP 500', retry_after => '2 hours') from pgqueue.claim(LEASE, '{mail}', 1)", "", ""))
 	s.exec(`select pgqueue.enqueue('code', expires_at => '2000-01-01'), pgqueue.declare_scope('api', 1), pgqueue.close_scope('shut:*', delay => '1 hour'),
 		pgqueue.declare_schedule('daily', '{"task_name": "report"}', '@daily'), pgqueue.declare_schedule('weekly', '{"task_name": "report"}', '@weekly')`)
 	s.exec("select pgqueue.run_schedule_now('daily'), pgqueue.pause_schedule('weekly'), pgqueue.wake_step()")
