@@ -291,7 +291,7 @@ func TestQ52_CorrectionWinsInEveryRound(t *testing.T) {
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	const failed = "--name send --status FAILED"
 	for way, repairAll := range map[string]func(importEnv){
-		"copy":    func(q importEnv) { q.run("", "copy --yes --merge {} "+failed) },
+		"copy":    func(q importEnv) { q.run("", "copy --yes --skip-duplicates=false --merge {} "+failed) },
 		"import":  func(q importEnv) { q.run(q.run("", "export "+failed), importLines) },
 		"replace": func(q importEnv) { q.run(q.run("", "export "+failed), replaceLines) },
 	} {
