@@ -56,9 +56,10 @@ for (const [code, severity, message] of [['0A000', 'ERROR', 'not supported'], ['
   });
 }
 
-test('no message mixes SET, RESET or BEGIN with other statements', async (t) => {
+test('no message to a pooler mixes SET, RESET or BEGIN with other statements', async (t) => {
+  const url = await startPooler(t, 'default_pool_size = 5');
   const sent = messages(t);
-  await withWorker({}, { step: ({ steps }) => steps.transaction('a', ok) }, () => perform('step'));
+  await withWorker({ url, poll: 0.05 }, { step: ({ steps }) => steps.transaction('a', ok) }, () => perform('step'));
   const several = sent().map((sql) => sql.replace(/\$\$.*?\$\$/gs, '')).filter((sql) => sql.includes(';'));
   assert.ok(several.some((sql) => sql.includes('commit;')));
   assert.deepEqual(several.filter((sql) => /(^|;)\s*(begin|reset|set(?! transaction))\s/.test(sql)), []);

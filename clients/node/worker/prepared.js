@@ -37,7 +37,7 @@ export class PreparedCall {
         const prepare = prepared.has(this) ? '' : `prepare ${this.#name} as ${this.#text}; `;
         prepared.add(this);
         try {
-          return await send(`${prepare}execute ${this.#name}(${this.#parameters.map((key) => literal(args[key])).join(', ')})`);
+          return await send(`${prepare}execute ${this.#name}(${this.#parameters.map((key) => literal(args[key])).join(', ')})`, true);
         } catch (error) {
           if (!UNUSABLE.includes(sqlstate(error))) throw error;
           sessions.set(client, null);

@@ -24,6 +24,7 @@ T = TypeVar("T")
 # Some poolers refuse a message that has both SET or RESET and other statements. SET TRANSACTION does not count.
 READ_COMMITTED = "set transaction isolation level read committed; "
 SETUP = READ_COMMITTED + "select pg_catalog.set_config('statement_timeout', %s, true)"
+DIRECT_SETUP = READ_COMMITTED + "set local statement_timeout = %s"  # costs the server less
 OUTCOMES = "complete", "complete_many", "fail_many", "snooze"
 PREPARED = "poll", "complete_many", "fail_many"  # parsing and planning would be a third of their cost
 TIMED = "poll", "heartbeat", *OUTCOMES  # their round trips show whether the server is slow
@@ -59,9 +60,11 @@ class Database:
         with self._gate.passing(), self.pool.connection() as connection:
             return self._run(connection, sql, params, timeout or self.timeout)
 
-    def _run(self, connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
+    def _run(
+        self, connection: Connection, sql: str, params: list[object], timeout: float, setup: str = SETUP
+    ) -> list[Any]:
         limit = interval(timeout * self.lag.stretch(self.timeout))
-        return connection.query(f"{SETUP}; {sql}", [limit, *params], timeout)
+        return connection.query(f"{setup}; {sql}", [limit, *params], timeout)
 
     def _run_prepared(self, connection: Connection, name: str, sql: str, params: list[object]) -> list[Any]:
         if self.direct and connection.prepared is not None:
@@ -70,7 +73,7 @@ class Database:
                 connection.prepared.add(name)  # even a rollback keeps it
                 execute = f"prepare {name} as {numbered(sql, params)}; {execute}"
             try:
-                return self._run(connection, execute, params, self.timeout)
+                return self._run(connection, execute, params, self.timeout, DIRECT_SETUP)
             except self.driver.errors as error:
                 if not (sqlstate(error).startswith(UNUSABLE_STATEMENT) and is_idle(connection.raw)):
                     raise
