@@ -4,7 +4,7 @@
 -- the thing's name. The first row that matches applies. kind is "capped" if the cost stops growing at a limit, and otherwise "needed".
 create table reason (position serial, calls text, things text, kind text, why text);
 \set leased 'running tasks|not archived|holders of|full resource keys'
-\set pending 'due|delayed|running|retrying|suspended|paused|expired|not archived|blocked|holders|in one sequence|children|siblings|member|copies|groups|^sequences|full resource|fairness keys|queues'
+\set pending 'due|delayed|running|retrying|suspended|paused|expired|not archived|blocked|holders|in one sequence|children|siblings|member|groups|^sequences|full resource|fairness keys|queues'
 \set jobs 'run_job|drain_step|maintain'
 insert into reason (calls, things, kind, why) values
 	('claim|poll|count_startable', '^expired', 'needed',
@@ -15,6 +15,9 @@ insert into reason (calls, things, kind, why) values
 		'A slot is free if its holder has ended, so each holder is looked up. A key has at most 1,000'),
 	('fail|fail_many|snooze|snooze_many|hand_back|close_lease', 'groups of one member', 'capped',
 		'An outcome tells a limited number of groups, and leaves the others to maintenance'),
+	('fail|fail_many|snooze|snooze_many|hand_back|close_lease|cancel', 'signals of', 'capped',
+		'A task that is superseded or cancelled passes its signals to a follower with an equal payload. A task has at most 1,000'),
+	('copy_task|explain_copies|explain_duplicates', 'copies of', 'needed', 'Looks up each earlier copy, because one may have taken over the work'),
 	('seal_group', 'members of', 'capped', 'Checks whether the group has over 10,000 members'),
 	('save_step|save_step_error|sleep|await_.*|spawn_children|delete_step_errors|get_checkpoint|list_steps|list_children|group_graph|.*_signals?|run_now',
 		'(steps|signals) of', 'capped',
@@ -29,7 +32,7 @@ insert into reason (calls, things, kind, why) values
 	('reap_lost|list_abandoned_sessions|list_stuck_handlers|list_workers|count_startable|list_queues|prune|prune_step|' || :'jobs', 'leases', 'needed',
 		'Checks or returns each lease. That of a lost worker is kept for a day'),
 	('archive_step|prune_step|prune|' || :'jobs', 'queues|task types', 'needed', 'Statistics and retention are per queue and type'),
-	('archive_step|prune_step|prune|list_errors|list_causes|list_workers|counters|explain_duplicates|list_retryable|retry_many|list_duplicates|' || :'jobs', :'leased', 'needed',
+	('archive_step|prune_step|prune|list_errors|list_causes|list_workers|counters|explain_copies|explain_duplicates|list_retryable|retry_many|list_duplicates|' || :'jobs', :'leased', 'needed',
 		'Reads the running and the finished tasks that are not archived. They share an index, so that completing a task writes no index entry'),
 	('archive_step|prune_step|prune|wake_step|release_stale|pause_tasks|' || :'jobs', :'pending' || '|resource keys|signals of|pauses|failed once|one active key', 'capped',
 		'Works through a batch of 1,000 to 10,000 rows per step, and continues in the next. `prune` also checks every group whose members it keeps'),

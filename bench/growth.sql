@@ -54,8 +54,11 @@ insert into thing (name, usual, fill) values
 	('members of one group', 1000, $$perform add(i, '{}', '{group}')$$),
 	('groups of one member', 100, $$perform pgqueue.enqueue_many('[{"task_name": "t", "active_key": "mine"}, {"task_name": "bulk", "after": [1]}]')
 		from unnest(i)$$),
-	('copies of one task', 100, $$perform pgqueue.copy_task('{ready}', to_jsonb(-k)) from unnest(i) k$$),
-	('actions on one task', 100, $$perform pgqueue._audit('default', 'run_now', to_jsonb(k), '{{ready}}') from unnest(i) k$$),
+	('copies of one task', 100, $$
+		-- They are discarded, because a task with a pending copy cannot be replaced.
+		perform pgqueue.discard((pgqueue.copy_task('{ready}', to_jsonb(-k), discard_original => false)).task_id) from unnest(i) k;
+		perform archive()$$),
+	('actions on one task', 100, $$perform pgqueue._audit('default', 'run_now', jsonb_build_object('n', k), '{{ready}}') from unnest(i) k$$),
 	-- In the namespace
 	('windows', 2000, $$perform complete(start(i, '{"window_key": "k#", "window_length": "1 day"}')); perform archive()$$),
 	('groups', 1000, $$perform pgqueue.enqueue_many(pairs(n, '{"task_name": "bulk"}', '{"task_name": "bulk"}'))$$),
@@ -81,7 +84,8 @@ insert into thing (name, usual, fill) values
 	('open leases', 100, $$perform pgqueue.open_lease('w' || k, '1 day') from unnest(i) k$$),
 	('leases of lost workers', 100, $$perform pgqueue.open_lease('w' || k, '10 seconds') from unnest(i) k;
 		perform set_clock('-8 minutes'); perform pgqueue.reap_lost() from generate_series(1, 20)$$),
-	('audit entries', 1000, $$perform pgqueue._audit('default', 'retry', to_jsonb(k), array[gen_random_uuid()]) from unnest(i) k$$),
+	('audit entries', 1000, $$perform pgqueue._audit('default', 'retry', jsonb_build_object('n', k), array[gen_random_uuid()])
+		from unnest(i) k$$),
 	('other namespaces', 100, $$perform scenario.add('n' || k, '{}'), pgqueue.open_lease('w', '1 day', namespace => 'n' || k) from unnest(i) k$$);
 
 -- Calls that package scenario lacks.
