@@ -1,6 +1,5 @@
-"""Tests what a worker sends to a pooler, and one whose LISTEN is refused."""
+"""Tests a worker whose LISTEN is refused."""
 
-import re
 from unittest.mock import patch
 
 from fixtures import Queue
@@ -48,18 +47,3 @@ class RefusedListen(Queue):
 
     def test_an_outage_is_no_refusal(self) -> None:
         self.assertEqual(self.run_with("select pg_terminate_backend(pg_backend_pid())", MAX_FAILURES - 1), [])
-
-
-class Pooled(Queue):
-    def test_no_message_mixes_set_with_other_statements(self):
-        def record(connection, sql, params, timeout):
-            sent.append(sql)
-            # A pooler gives its client another process ID than the server's.
-            return query(connection, sql.replace("pg_catalog.pg_backend_pid() as pid", "0 as pid"), params, timeout)
-
-        sent, query = [], Connection.query
-        with patch.object(Connection, "query", record), self.working(bool):
-            self.eventually(lambda: any(sql.startswith("listen") for sql in sent))
-            self.enqueue("bool")
-            self.assertEqual(self.outcome(), ("SUCCESSFUL", None))
-        self.assertEqual([sql for sql in sent if re.search(r"; (re)?set ", sql)], [])

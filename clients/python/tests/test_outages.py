@@ -243,7 +243,8 @@ class Messages(Relayed):
 
         def spy(connection: Connection, sql: str, params: list[object], timeout: float) -> list[Any]:
             sent.add(sql)
-            return query(connection, sql, params, timeout)
+            # A pooler gives its client another process ID than the server's.
+            return query(connection, sql.replace("pg_catalog.pg_backend_pid() as pid", "0 as pid"), params, timeout)
 
         configure_django()
         sent: set[str] = set()

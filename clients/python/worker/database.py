@@ -24,7 +24,8 @@ T = TypeVar("T")
 # Some poolers refuse a message that has both SET or RESET and other statements. SET TRANSACTION does not count.
 READ_COMMITTED = "set transaction isolation level read committed; "
 SETUP = READ_COMMITTED + "select pg_catalog.set_config('statement_timeout', %s, true)"
-DIRECT_SETUP = READ_COMMITTED + "set local statement_timeout = %s"  # costs the server less
+# SET costs the server less. Without the generic plan, each session would still plan the first five executions.
+PREPARED_SETUP = READ_COMMITTED + "set local statement_timeout = %s; set local plan_cache_mode = force_generic_plan"
 OUTCOMES = "complete", "complete_many", "fail_many", "snooze"
 PREPARED = "poll", "complete_many", "fail_many"  # parsing and planning would be a third of their cost
 TIMED = "poll", "heartbeat", *OUTCOMES  # their round trips show whether the server is slow
@@ -73,7 +74,7 @@ class Database:
                 connection.prepared.add(name)  # even a rollback keeps it
                 execute = f"prepare {name} as {numbered(sql, params)}; {execute}"
             try:
-                return self._run(connection, execute, params, self.timeout, DIRECT_SETUP)
+                return self._run(connection, execute, params, self.timeout, PREPARED_SETUP)
             except self.driver.errors as error:
                 if not (sqlstate(error).startswith(UNUSABLE_STATEMENT) and is_idle(connection.raw)):
                     raise
