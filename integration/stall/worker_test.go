@@ -93,7 +93,7 @@ func (c *openCase) checkRunningWorker(t *testing.T) {
 	var keys []string
 	if c.Function == "report_usage" { // the task must have the key that the call names
 		keys = []string{"mine"}
-		exec(t, c.other, c.Fill(`select pgqueue.declare_scope('mine', rate => 1000, per => '1 minute', namespace => '{ns}')`))
+		exec(t, c.other, c.Fill(`select pgqueue.declare_scope('mine', capacity => 100, namespace => '{ns}')`))
 	}
 	ids, proceed := enqueue(keys...), make(chan struct{})
 	w, err := newWorker(t.Context(), c.pool, namespace, pgqueue.WorkerConfig{Queues: []string{"go"}, Lease: time.Hour},
