@@ -291,9 +291,10 @@ func TestQ52_CorrectionWinsInEveryRound(t *testing.T) {
 	cli, e := NewCLIEnv(t, CLIBinary(t))
 	const failed = "--name send --status FAILED"
 	for way, repairAll := range map[string]func(importEnv){
-		"copy":    func(q importEnv) { q.run("", "copy --yes --skip-duplicates=false --merge {} "+failed) },
-		"import":  func(q importEnv) { q.run(q.run("", "export "+failed), importLines) },
-		"replace": func(q importEnv) { q.run(q.run("", "export "+failed), replaceLines) },
+		"copy":     func(q importEnv) { q.run("", "copy --yes --merge {} "+failed) },
+		"copy all": func(q importEnv) { q.run("", "copy --yes --skip-duplicates=false --merge {} "+failed) },
+		"import":   func(q importEnv) { q.run(q.run("", "export "+failed), importLines) },
+		"replace":  func(q importEnv) { q.run(q.run("", "export "+failed), replaceLines) },
 	} {
 		for source, key := range map[string]struct{ declaration, members string }{"type": {latestType, ""}, "request": {"", latestItem}} {
 			for want, producer := range map[string]bool{"1GBP": false, "2euro": true} {
@@ -302,7 +303,7 @@ func TestQ52_CorrectionWinsInEveryRound(t *testing.T) {
 					q.failVersions(1, key.members)
 					for _, units := range [][2]string{{"euro", "EUR"}, {"EUR", "GBP"}} {
 						newest := fmt.Sprintf(`%s --payload-contains {"unit":%q}`, failed, units[0])
-						if way == "copy" {
+						if strings.HasPrefix(way, "copy") {
 							q.run("", fmt.Sprintf(`copy --yes --keep-original --merge {"unit":%q} %s`, units[1], newest))
 						} else {
 							q.run(strings.Replace(q.run("", "export "+newest), units[0], units[1], 1), importLines)
