@@ -136,7 +136,7 @@ func TestQ38_SearchedStates(t *testing.T) {
 			ids := []uuid.UUID{q.One(t, `"payload": 1`), q.One(t, `"delay": "1 hour"`)}
 			conn := q.open(t)
 			Exec(t, conn, "select pgqueue.require_match('{DUE}')")
-			_, err := conn.Exec(t.Context(), "select pgqueue.discard_many($2, namespace => $1)", q.NS, ids)
+			_, err := conn.Exec(t.Context(), "select pgqueue.discard_many($2, namespace => $1)", q.NS, uuid.UUIDs(ids).Strings())
 			if detail := WantError(t, err, "PQ009").Detail; detail != fmt.Sprintf(`{"unmatched": [%q]}`, ids[1]) {
 				t.Errorf("the detail is %s", detail)
 			}

@@ -70,7 +70,7 @@ func (q repairEnv) drawHistory(t *testing.T, random *rand.Rand) {
 				q.Call(t, "fail", task, "'boom'")
 			}
 		}
-		q.run(t, q.Pool, "select pgqueue.discard_many($2, namespace => $1)", ids[len(ids)-2:])
+		q.run(t, q.Pool, "select pgqueue.discard_many($2, namespace => $1)", uuid.UUIDs(ids[len(ids)-2:]).Strings())
 		if round < rounds-1 {
 			q.Clock.Forward(t, time.Minute)
 			q.Reap(t, q.Pool)
@@ -134,7 +134,7 @@ func TestQ38_SetBasedCallsEqualSingleCalls(t *testing.T) {
 			q.drawHistory(t, random)
 			ids := Value[[]uuid.UUID](t, q.Pool, "select array_agg(id order by created_at, payload, id) from pgqueue.task where namespace = $1::text", q.NS)
 			random.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-			selected, level := ids[len(ids)/10:], []string{ReadCommitted, RepeatableRead}[seed%2]
+			selected, level := uuid.UUIDs(ids[len(ids)/10:]).Strings(), []string{ReadCommitted, RepeatableRead}[seed%2]
 			list := func(query string) string { // Citus cannot call these functions in a query on a table
 				return Value[string](t, q.Pool, "select format('%L::uuid[]', array("+query+"))", q.NS, selected)
 			}
