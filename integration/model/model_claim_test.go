@@ -43,7 +43,11 @@ func (l limits) change(c *call, now time.Time) {
 // it (S1, S11).
 func (l limits) of(key string) (capacity, rate int, per time.Duration) {
 	own, class := l.declared[key], l.declared[resourceClass]
-	rate, per = argOr(own, "rate", arg[int](class, "rate")), argOr(own, "per", arg[time.Duration](class, "per"))
+	rated := class
+	if own.has("rate") { // a period belongs to its rate, and is removed with it
+		rated = own
+	}
+	rate, per = arg[int](rated, "rate"), arg[time.Duration](rated, "per")
 	capacity = 1
 	if rate > 0 {
 		capacity = 1000
