@@ -37,6 +37,15 @@ func TestS5_ProgressModelOfLargeClaims(t *testing.T) {
 	playHistories(t, slow.Size(2, 8), drawLargeClaim)
 }
 
+// S25, L1: the same checks, while a key begins to count as below its limit.
+func TestS25_ProgressModelOfLateMailer(t *testing.T) { playHistories(t, 1, drawLateMailer) }
+
+// S25, J1: the same checks, for workers that differ only in their queues.
+func TestS25_ProgressModelOfManyQueues(t *testing.T) {
+	slow.Long(t)
+	playHistories(t, 1, drawManyQueues)
+}
+
 func playHistories(t *testing.T, count int, draw func(*rand.Rand, int) *progressHistory) {
 	slow.Test(t)
 	t.Parallel()

@@ -145,3 +145,32 @@ func drawLargeClaim(rng *rand.Rand, _ int) *progressHistory {
 	g.add(300, progressKind{name: "mail", runs: 3 * time.Minute}, "")
 	return &g.progressHistory
 }
+
+// drawLateMailer draws a worker that gets to the key's tasks after those of another key, and then keeps the key nearly full. A second
+// later, between one of its claims and the outcomes, the key begins to count as below its limit. The exporter's only slot stays taken.
+func drawLateMailer(rng *rand.Rand, _ int) *progressHistory {
+	g := newProgressSetup(rng, 12, 12*time.Second)
+	g.limits = append(g.limits, progressLimit{key: "smtp", capacity: 300})
+	g.incidents = append(g.incidents, progressIncident{what: progressClosure, lasts: g.incidents[0].lasts, limit: g.limits[1]})
+	g.addWorker(1, "export").starts = 100 * time.Millisecond
+	g.addWorker(10, "mail").pace = 515 * time.Millisecond
+	g.add(1, progressKind{name: "export", runs: 3 * time.Minute}, "")
+	g.add(20, progressKind{name: "export", priority: 5, keys: []string{"api"}, runs: 3 * time.Minute}, "")
+	g.add(93, progressKind{name: "mail", priority: 5, keys: []string{"smtp"}, runs: 50 * time.Millisecond}, "")
+	g.add(90, progressKind{name: "mail", priority: 5, keys: []string{"api"}, runs: 50 * time.Millisecond}, "")
+	g.add(100, progressKind{name: "mail", runs: 50 * time.Millisecond}, "")
+	return &g.progressHistory
+}
+
+// drawManyQueues draws one large worker and many small ones with the same types, each of which has a queue of its own besides.
+func drawManyQueues(rng *rand.Rand, _ int) *progressHistory {
+	g := newProgressSetup(rng, 300, 9*time.Second)
+	for i, slots := range []int{200, 10, 1, 1, 1, 1, 1, 1, 1, 1} {
+		w := g.addWorker(slots, "mail")
+		w.queues, w.pace = append(w.queues, w.name), time.Duration(561-20*i)*time.Millisecond
+	}
+	for _, tenant := range []string{"ann", "bob", "cy"} {
+		g.add(1100, progressKind{name: "mail", keys: []string{"api"}, runs: 5 * time.Millisecond}, tenant)
+	}
+	return &g.progressHistory
+}

@@ -38,14 +38,16 @@ begin
 	end if;
 	v_below_limit := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
 	for v_kind in
-		with fleet as materialized ( -- a lease is one kind of worker for single tasks, and one for each batch type
-			select row_number() over () as kind, l.queues, b.name as batch,
+		with worker as ( -- a lease is one kind of worker for single tasks, and one for each batch type
+			select l.queues, b.name as batch,
 				pgqueue._claim_types(coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, null) as names,
 				l.suspects is not null as suspects, bool_or(l.poll_state is distinct from 'busy') as idle,
 				bool_or(l.poll_state not in ('busy', 'away')) as notified
 			from pgqueue.lease l cross join lateral unnest(array_append(l.batch_names, null)) b (name)
 			where l.namespace = p_namespace and l.closed_at is null and l.expires_at > p_now
 			group by l.queues, coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, l.suspects is not null
+		), fleet as materialized ( -- workers that differ only in their queues take the same tasks of a wait list, so they share an offer
+			select dense_rank() over (order by w.names collate "C", w.suspects, w.idle) as kind, w.* from worker w
 		), woken as materialized ( -- the first task of each type in each queue of a key
 			select distinct on (t.name, t.policy -> 'requires', t.suspect, h.queue, h.wait_key) h.wait_key, h.queue, h.row_id, t.*,
 				dense_rank() over (order by t.name, t.policy -> 'requires', t.suspect, h.queue) as type,
@@ -88,7 +90,7 @@ begin
 				array_agg(n.abandoned) filter (where n.abandoned is not null) as abandoned
 			from offer n group by n.kind
 		) o
-		join fleet f on f.kind = o.kind
+		join (select distinct w.kind, w.names, w.suspects, w.idle from fleet w) f on f.kind = o.kind
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
 			v_kind.names, v_kind.suspects, case when p_search then v_kind.task_limit else {{ template "min wake-ups" }} end, p_now);
