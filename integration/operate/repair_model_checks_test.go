@@ -126,15 +126,19 @@ func (m *incident) observe() (changes []observedChange) {
 			task.successors = append(task.successors, follower)
 		}
 	}
+	m.allowMoves(rejoined)
+	return changes
+}
+
+// allowMoves forgets the order of tasks that may change places. A task that had left its sequence gets a new position, and those that
+// return together keep their order. A task may also move ahead of one that cannot finish without it (Z12).
+func (m *incident) allowMoves(rejoined []*incidentTask) {
 	for _, task := range m.tasks {
-		// A task that had left its sequence gets a new position. Those that return together keep their order. A task may also move
-		// ahead of one that cannot finish without it.
 		task.behind = slices.DeleteFunc(task.behind, func(other *incidentTask) bool {
 			return slices.Contains(rejoined, task) != slices.Contains(rejoined, other) ||
 				task.Position > 0 && task.Position < other.Position && m.needs(other, task)
 		})
 	}
-	return changes
 }
 
 // needs reports whether a task waits for another one, directly or through others, for a better reason than that one's position.

@@ -53,6 +53,14 @@ func (m *incident) replace() {
 			}
 		}
 	}
+	// The tasks are replaced one by one. So a child may have moved ahead for a parent that was still waiting, although its copy does not.
+	for _, r := range effect.changed {
+		m.byID[*r.CopyID].children = m.byID[r.ID].children
+	}
+	m.allowMoves(nil)
+	for _, r := range effect.changed {
+		m.byID[*r.CopyID].children = nil
+	}
 	m.checkUnnoticed(selected, effect)
 	m.checkPreview(effect)
 }
