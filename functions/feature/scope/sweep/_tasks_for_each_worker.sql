@@ -38,16 +38,14 @@ begin
 	end if;
 	v_below_limit := array(select r.key from unnest(p_capacities) r where {{ template "is below its limit" "r" }});
 	for v_kind in
-		with worker as ( -- a lease is one kind of worker for single tasks, and one for each batch type
-			select l.queues, b.name as batch,
+		with fleet as materialized ( -- a lease is one kind of worker for single tasks, and one for each batch type
+			select row_number() over () as kind, l.queues, b.name as batch,
 				pgqueue._claim_types(coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, null) as names,
 				l.suspects is not null as suspects, bool_or(l.poll_state is distinct from 'busy') as idle,
 				bool_or(l.poll_state not in ('busy', 'away')) as notified
 			from pgqueue.lease l cross join lateral unnest(array_append(l.batch_names, null)) b (name)
 			where l.namespace = p_namespace and l.closed_at is null and l.expires_at > p_now
 			group by l.queues, coalesce(l.claim_filter, l.task_names), l.batch_names, b.name, l.suspects is not null
-		), fleet as materialized ( -- workers that differ only in their queues take the same tasks of a wait list, so they share an offer
-			select dense_rank() over (order by w.names collate "C", w.suspects, w.idle) as kind, w.* from worker w
 		), woken as materialized ( -- the first task of each type in each queue of a key
 			select distinct on (t.name, t.policy -> 'requires', t.suspect, h.queue, h.wait_key) h.wait_key, h.queue, h.row_id, t.*,
 				dense_rank() over (order by t.name, t.policy -> 'requires', t.suspect, h.queue) as type,
@@ -79,18 +77,22 @@ begin
 			where (t.chosen and p_search or p.skips and (p.idle or not p.has_worker))
 				and (t.below_limit and p_search or p.skips and (not p.notified or t.unclaimed))
 			group by 1, 2, 3
+		), lookup as materialized ( -- kinds that differ only in queues without an offer would look up the same tasks
+			select distinct f.names, f.suspects, f.idle, o.keys, o.queues, o.skipping, o.abandoned
+			from (
+				select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
+					array_agg(n.wait_key) filter (where n.skips) as skipping,
+					array_agg(n.abandoned) filter (where n.abandoned is not null) as abandoned
+				from (select * from offer order by kind, wait_key, queue) n group by n.kind
+			) o
+			join fleet f on f.kind = o.kind
 		)
-		select f.names, f.suspects, f.idle, o.*, (
-				select greatest({{ $budget }} / greatest(count(*), 1), {{ template "min wake-ups" }})::integer from offer n
-				where n.wait_key in (select r.key from unnest(p_capacities) r where r.free > {{ template "min wake-ups" }})
+		select o.*, (
+				select greatest({{ $budget }} / greatest(count(*), 1), {{ template "min wake-ups" }})::integer
+				from lookup n cross join lateral unnest(n.keys) k (key)
+				where k.key in (select r.key from unnest(p_capacities) r where r.free > {{ template "min wake-ups" }})
 			) as task_limit
-		from (
-			select n.kind, array_agg(n.wait_key) as keys, array_agg(n.queue) as queues,
-				array_agg(n.wait_key) filter (where n.skips) as skipping,
-				array_agg(n.abandoned) filter (where n.abandoned is not null) as abandoned
-			from offer n group by n.kind
-		) o
-		join (select distinct w.kind, w.names, w.suspects, w.idle from fleet w) f on f.kind = o.kind
+		from lookup o
 	loop
 		v_first := pgqueue._first_tasks_for(p_namespace, p_capacities, v_kind.keys, v_kind.queues, v_kind.skipping,
 			v_kind.names, v_kind.suspects, case when p_search then v_kind.task_limit else {{ template "min wake-ups" }} end, p_now);
