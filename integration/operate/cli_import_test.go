@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	. "github.com/pgqueue/pgqueue/integration/internal/fixture"
+	"github.com/pgqueue/pgqueue/integration/pgtest"
 	"github.com/pgqueue/pgqueue/internal/slow"
 )
 
@@ -118,11 +119,18 @@ func cliImportBatches(t *testing.T, bin string) {
 // awaitBlockedBy returns the process ID of the session that has been waiting for tx for longer than a batch would.
 func awaitBlockedBy(t *testing.T, e *Env, tx pgx.Tx) (pid int) {
 	t.Helper()
-	const blocked = `select coalesce(max(pid), 0) from pg_locks
-		where waitstart < clock_timestamp() - interval '200 ms' and $1::integer = any (pg_blocking_pids(pid))`
+	// On Citus, the wait can be on any node. A global process ID ends with the session's ID on the coordinator.
+	waiting := "select array(select " + OrOnCitus("pid from pg_locks", "(global_pid % 10000000000)::integer from citus_locks") +
+		" where waitstart < clock_timestamp() - interval '200 ms')"
 	Eventually(t, func() bool {
-		pid = Value[int](t, e.Pool, blocked, int(tx.Conn().PgConn().PID()))
-		return pid != 0
+		for _, pid = range Value[[]int](t, e.Pool, waiting) {
+			session, err := pgtest.Look(t.Context(), e.Pool, uint32(pid))
+			NoError(t, err)
+			if slices.Contains(session.BlockedBy, tx.Conn().PgConn().PID()) {
+				return true
+			}
+		}
+		return false
 	}, func() string { return "no session waits" })
 	return pid
 }
