@@ -80,7 +80,7 @@ func installOverRelease(t *testing.T) {
 				for _, files := range []string{released, ".."} {
 					commitFiles(t, repository, files)
 					ref := outputIn(t, repository, "git", "rev-parse", "HEAD")
-					script := strings.NewReplacer("URL", "file://"+repository, "REF", ref).Replace(command[1])
+					script := strings.NewReplacer("URL", "file://localhost"+repository, "REF", ref).Replace(command[1])
 					if strings.HasPrefix(script, "pip wheel") {
 						script = "rm -f *.whl; " + script + "; pip install *.whl"
 					}
