@@ -4,11 +4,9 @@
 key's state. Or no claim comes for the woken task that is the argument, so that none can record that; see _mark_unvisited_keys. */ -}}
 {{- define "is below its limit" }}{{ . }}.below_limit_since <= p_now - {{ template "time below limit" }}{{ end -}}
 {{- define "is unclaimed" }}{{ . }}.claimable and {{ . }}.requeued_at <= p_now - {{ template "wake grace" }}{{ end -}}
-{{- /* Whether the key was below its limit at its last claim, whose time is the fencing token. That claim has then woken the next tasks
-(_successors), which is otherwise left to the outcomes. */ -}}
-{{- define "was below its limit" -}}
-({{ . }}.below_limit_since <= to_timestamp({{ . }}.fence / 1e6) - {{ template "time below limit" }})
-{{- end -}}
+{{- /* Whether the key has been below its limit for two searches of the sweep. Until then, the claims of its running tasks may have
+been too early to wake the next ones (_successors), so their outcomes do it. */ -}}
+{{- define "is long below its limit" }}({{ template "is below its limit" . }} - interval '2 seconds'){{ end -}}
 {{- /* Whether the key that is the argument has wait lists, and a free slot beside the tasks that the claim starts. */ -}}
 {{- define "has slots to pass on" }}(cardinality({{ . }}.wait_lists) > 0 and {{ . }}.free > cardinality({{ . }}.requesters)){{ end -}}
 -- Returns p_capacities with below_limit_since and recent_starts as they are after a claim. The claim has reached a key's limit if one more

@@ -28,7 +28,7 @@ begin
 		v_last := v_task;
 	end loop;
 	for v_key in
-		select a.key, a.slots, k.lines, k.rate_bound, k.usable_slots, k.below_limit_since, k.fence,
+		select a.key, a.slots, k.lines, k.rate_bound, k.usable_slots, k.below_limit_since,
 			{{ template "is below its limit" "k" }} as below_limit,
 			(select true from pgqueue.resource_stall o where o.namespace = p_namespace and o.key = a.key limit 1) as stalled
 		from (select u, count(*) from unnest(p_keys) u group by u) a (key, slots)
@@ -45,7 +45,7 @@ begin
 			v_slots := array_append(v_slots, v_key.slots);
 			v_usable := array_append(v_usable, case when v_key.below_limit then v_key.usable_slots end);
 			v_capped := v_capped or v_key.below_limit;
-			v_behind := v_behind or {{ template "was below its limit" "v_key" }} is not true
+			v_behind := v_behind or {{ template "is long below its limit" "v_key" }} is not true
 				and (v_last.run_after, v_last.task_id) > ((v_key.lines[1]).due, (v_key.lines[1]).id);
 		end if;
 	end loop;
