@@ -3,6 +3,7 @@ package gen
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -192,6 +193,28 @@ func (n nullUUID) Scan(source any) error {
 	return n.ScanUUID(pgtype.UUID{Bytes: id.UUID, Valid: id.Valid})
 }
 
+// duration scans an interval into a *time.Duration or a **time.Duration. An interval beyond that type's 292 years gives its nearest value,
+// because pgx's error would make the whole result unreadable. As in pgx, a month counts as 30 days.
+type duration struct{ target any }
+
+func (d duration) ScanInterval(v pgtype.Interval) error {
+	var zero time.Time
+	seconds := (int64(v.Months)*30+int64(v.Days))*86400 + v.Microseconds/1e6
+	length := time.Unix(zero.Unix()+seconds, v.Microseconds%1e6*1e3).Sub(zero) // Sub saturates
+	switch target := d.target.(type) {
+	case **time.Duration:
+		if v.Valid {
+			*target = new(length)
+		}
+	case *time.Duration:
+		if !v.Valid {
+			return errors.New("cannot scan NULL into *time.Duration")
+		}
+		*target = length
+	}
+	return nil
+}
+
 func query(ctx context.Context, db DB, columns, function string, a *args) pgx.Rows {
 	// The error can be ignored here, because pgx also reports it through rows.Err, which the caller checks.
 	rows, _ := db.Query(ctx, "select "+columns+" from "+function+"("+a.text.String()+") as r", a.values...)
@@ -211,6 +234,12 @@ func many[T any](ctx context.Context, db DB, columns, function string, a *args, 
 func scan[T any](targets func(*T) []any) pgx.RowToFunc[T] {
 	dest := new(T)
 	into := targets(dest)
+	for i, target := range into {
+		switch target.(type) {
+		case *time.Duration, **time.Duration:
+			into[i] = duration{target}
+		}
+	}
 	return func(row pgx.CollectableRow) (T, error) {
 		*dest = *new(T)
 		err := row.Scan(into...)

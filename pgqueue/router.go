@@ -22,9 +22,9 @@ import (
 func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) }
 
 // ReloadCredentials is a BeforeConnect hook for a pool whose credentials are rotated. pgx reads the password file, the service file and
-// the certificates only when it parses the URL. With this hook, every new connection reads them again, including those that workers open
-// and that of [WorkerConfig.ListenConfig]. It replaces a user, password or certificates that you have set in code, and keeps your other TLS
-// settings. It returns an error for a security setting that pgx would ignore, such as PGSSLCRL.
+// the root certificates only when it parses the URL. With this hook, every new connection reads them again, including those that workers
+// open and that of [WorkerConfig.ListenConfig]. It replaces a user, password or root certificates that you have set in code, and keeps your
+// other TLS settings. It returns an error for a security setting that pgx would ignore, such as PGSSLCRL.
 func ReloadCredentials(ctx context.Context, config *pgx.ConnConfig) error {
 	return conn.ReloadCredentials(ctx, config)
 }
@@ -71,8 +71,8 @@ type Router struct {
 
 // NewRouter creates a router for a pool that connects to the coordinator. It opens connections on demand.
 func NewRouter(pool *pgxpool.Pool, config RouterConfig) (*Router, error) {
-	if pool == nil {
-		return nil, invalidArgument("NewRouter: the pool is nil")
+	if err := checkPool("NewRouter", pool); err != nil {
+		return nil, err
 	}
 	if config.RefreshInterval < 0 {
 		return nil, invalidArgument("RefreshInterval is %s, it must not be negative", config.RefreshInterval)

@@ -118,6 +118,18 @@ func TestMigrateThroughATransactionPooler(t *testing.T) {
 	}
 }
 
+// Through a pooler the migrator opens a second connection, and pgx panics if it does so from the configuration of Connect2.
+func TestMigrateThroughAPoolerWithConnect2(t *testing.T) {
+	slow.Long(t)
+	conn, err := pgx.Connect2(t.Context(), newDatabase(t).pooler(t, 2)().Config().ConnString(), pgx.ConnectOptions2{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(Migrate(t.Context(), conn), conn.Close(t.Context())); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestMigrateRejectsAPoolOfOne(t *testing.T) {
 	slow.Long(t)
 	defer func(old time.Duration) { poolerTimeout = old }(poolerTimeout)

@@ -47,13 +47,17 @@ jobs:
     timeout-minutes: 45
     # .ci/run needs root on Debian 12. It uses mount namespaces and runs its servers from /dev/shm.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:exec,size=6g
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # several stages build earlier releases
           persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version-file: package.json
+          package-manager-cache: false
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -73,7 +77,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: .ci/containers --official ./integration/...
       - uses: mamba-org/setup-micromamba@v2
@@ -104,7 +108,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: chown -R root .
       - run: .ci/run --release --only citus

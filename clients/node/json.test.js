@@ -25,7 +25,7 @@ test('a large integer is exact or throws', () => {
   for (let id = 2n ** 53n; id < 2n ** 64n; id += id / 97n) {
     const [a, b] = parseJson(`[${id}, ${id}.0]`);
     assert.ok(a instanceof LargeInteger && a === b);
-    assert.deepEqual([BigInt(a), `${a}`, '' + a, JSON.stringify(a)], [id, `${id}`, `${id}`, JSON.rawJSON ? `${id}` : `"${id}"`]);
+    assert.deepEqual([BigInt(a), `${a}`, '' + a, JSON.stringify(a)], [id, `${id}`, `${id}`, `${id}`]);
     assert.throws(() => a + 1, TypeError);
   }
 });

@@ -387,6 +387,21 @@ func TestLongDurations(t *testing.T) {
 	})
 }
 
+// An interval can be longer than a time.Duration. One such value must not make a whole result unreadable.
+func TestIntervalsBeyondDuration(t *testing.T) {
+	withAllDrivers(t, func(t *testing.T, db gen.DB) {
+		must(db.Exec(t.Context(), `select pgqueue.declare_schedule('sums', '{"task_name": "sum"}', '0 * * * *', catch_up => '1000 years')`))(t)
+		schedule := must(gen.ListSchedules(t.Context(), db, gen.ListSchedulesParams{}))(t)[0]
+		if schedule.Every != nil || *schedule.CatchUp != math.MaxInt64 {
+			t.Errorf("every is %v and catch_up is %v", schedule.Every, schedule.CatchUp)
+		}
+		enqueue(t, db, gen.EnqueueParams{RunAfter: new(time.Date(1000, 1, 1, 0, 0, 0, 0, time.UTC)), FairnessKey: new("tenant:1")})
+		if wait := must(gen.ListFairnessKeys(t.Context(), db, gen.ListFairnessKeysParams{}))(t)[0].LongestWait; *wait < 0 {
+			t.Errorf("the longest wait is %s", wait)
+		}
+	})
+}
+
 // TestInterval checks that the server parses the output of gen.Interval as the original duration, truncated to microseconds.
 func TestInterval(t *testing.T) {
 	slow.Test(t)

@@ -66,7 +66,7 @@ func (r sqlRows) Scan(dest ...any) error {
 			dest[i] = textScanner{pgtype.UUIDArrayOID, d}
 		case *[]int:
 			dest[i] = textScanner{pgtype.Int4ArrayOID, d}
-		case *time.Duration, **time.Duration:
+		case pgtype.IntervalScanner:
 			dest[i] = textScanner{pgtype.IntervalOID, d}
 		}
 	}

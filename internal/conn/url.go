@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -60,7 +61,7 @@ func Connect(ctx context.Context, url string, changes ...func(*pgx.ConnConfig)) 
 	return pgx.ConnectConfig(ctx, config.ConnConfig)
 }
 
-// ReloadCredentials updates the user, password and certificates in c from the files that its connection string refers to. It uses c's own
+// ReloadCredentials updates the user, password and CAs in c from the files that its connection string refers to. It uses c's own
 // string rather than the pool's, because a pool's hooks also run for a listener with another URL.
 func ReloadCredentials(_ context.Context, c *pgx.ConnConfig) error {
 	config, err := ParseConfig(c.ConnString())
@@ -71,27 +72,20 @@ func ReloadCredentials(_ context.Context, c *pgx.ConnConfig) error {
 	c.User = fresh.User
 	c.Password = cmp.Or(fresh.Password, c.Password) // the file may be missing while it is being replaced
 
+	// pgx reads the client's certificate again by itself, but only for a tls.Config that it has made. So the CAs are replaced in its own copy.
+	// The program may have made the other settings stricter, and a Router changes the server name.
 	latest := anyTLSConfig(fresh)
-	// Only what comes from files is replaced. The program may have made the other settings stricter, and a Router changes the server name.
-	reload := func(old *tls.Config) *tls.Config {
-		if old == nil || latest == nil {
-			return old
-		}
-		next := old.Clone()
-		if latest.Certificates != nil {
-			next.Certificates = latest.Certificates
-		}
-		if latest.RootCAs != nil {
-			next.RootCAs = latest.RootCAs
+	if latest == nil || latest.RootCAs == nil {
+		return nil
+	}
+	*c = *c.Copy()
+	for _, host := range append([]*pgconn.FallbackConfig{{TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
+		if host.TLSConfig != nil {
+			host.TLSConfig.RootCAs = latest.RootCAs
 			if latest.VerifyPeerCertificate != nil { // pgx's check for verify-ca, which has its own reference to the CAs
-				next.VerifyPeerCertificate = latest.VerifyPeerCertificate
+				host.TLSConfig.VerifyPeerCertificate = latest.VerifyPeerCertificate
 			}
 		}
-		return next
-	}
-	c.TLSConfig = reload(c.TLSConfig)
-	for _, host := range c.Fallbacks {
-		host.TLSConfig = reload(host.TLSConfig)
 	}
 	return nil
 }

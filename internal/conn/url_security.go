@@ -84,7 +84,7 @@ func tlsFileError(url string, err error) error {
 	case strings.Contains(cause.Error(), " CA "):
 		return fmt.Errorf("cannot read %s: %w; the file must be PEM without a byte order mark", tlsFile(url, "sslrootcert", "root.crt"), cause)
 	case strings.HasPrefix(cause.Error(), "unable to") || strings.HasPrefix(cause.Error(), "failed to"):
-		return fmt.Errorf("cannot read %s with %s: %w; both must be PEM without a byte order mark, and the key must be first in its file. "+
+		return fmt.Errorf("cannot read %s with %s: %w; both must be PEM without a byte order mark. "+
 			"An encrypted key needs sslpassword, and cannot be PKCS#8: convert it with `openssl pkey -traditional -aes256 -in OLD -out NEW`",
 			tlsFile(url, "sslkey", "postgresql.key"), tlsFile(url, "sslcert", "postgresql.crt"), cause)
 	}

@@ -66,7 +66,7 @@ func newShowOneCommand() {
 // readModule reads the interface of a module with the given source files.
 func readModule(t *testing.T, files map[string]string) surface {
 	dir := t.TempDir()
-	tree := fstest.MapFS{"go.mod": {Data: []byte("module " + module + "\ngo 1.26\n")}}
+	tree := fstest.MapFS{"go.mod": {Data: []byte("module " + module + "\ngo 1.27\n")}}
 	for name, text := range files {
 		tree[name] = &fstest.MapFile{Data: []byte(text)}
 	}

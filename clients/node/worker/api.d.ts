@@ -23,7 +23,7 @@ export class LargeInteger {
   constructor(value: string | bigint);
   readonly text: string;
   valueOf(): bigint;
-  /** Makes JSON.stringify write a number or, in Node 20, a string. */
+  /** Makes JSON.stringify write a number. */
   toJSON(): unknown;
 }
 
@@ -31,7 +31,7 @@ export class LargeInteger {
 export class LongDecimal extends Number {
   constructor(text: string);
   readonly text: string;
-  /** Makes JSON.stringify write a number or, in Node 20, a string. */
+  /** Makes JSON.stringify write a number. */
   toJSON(): unknown;
 }
 

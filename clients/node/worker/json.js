@@ -2,14 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { types } from 'node:util';
 
-// Node 20 has no access to a number's source text, so such numbers pass through JSON.parse and JSON.stringify as strings with this prefix.
+// A long number passes through JSON.parse as a string with this prefix.
 const MARK = randomUUID();
-const MARKED = new RegExp(`"${MARK}([-.\\d]+)"`, 'g');
 const LONG_NUMBER = /\d[\d.]{15}/; // a double preserves any 15 digits
 const TOKEN = /\\.|"|-?\d[\d.]{15,}(?:e[-+]?\d+)?/gi;
 
 /** @type {(text: string) => unknown} */
-const rawJson = /** @type {any} */ (JSON).rawJSON ?? String;
+const rawJson = /** @type {any} */ (JSON).rawJSON;
 
 /** @type {Map<string, WeakRef<LargeInteger>>} equal integers are one object, so that ===, Set and Map work on IDs */
 const interned = new Map();
@@ -115,7 +114,7 @@ function checkKept(original, value) {
  * @param {unknown} value @param {(value: any) => unknown} [convert] replaces an object before it is checked @returns {string | undefined}
  */
 export function stringifyJson(value, convert) {
-  return JSON.stringify(value, function mark(key, found) {
+  return JSON.stringify(value, function replace(key, found) {
     if ((typeof found === 'string' || Number.isFinite(found)) && found === this[key]) return found;
     const converted = convert ? convert(found) : found;
     if (typeof converted === 'function' && (converted === value || (this === value && Array.isArray(value)))) {
@@ -123,8 +122,8 @@ export function stringifyJson(value, convert) {
     }
     checkKept(this[key], converted);
     const exact = [this[key], converted].find((item) => item instanceof LargeInteger || item instanceof LongDecimal);
-    return exact || typeof converted === 'bigint' ? `${MARK}${exact ?? converted}` : converted;
-  })?.replace(MARKED, '$1');
+    return exact || typeof converted === 'bigint' ? rawJson(`${exact ?? converted}`) : converted;
+  });
 }
 
 /** Returns the greatest number of arrays and objects that enclose each other. @param {string} text JSON */
