@@ -115,7 +115,7 @@ type pooledLock struct{ work, holder *pgx.Conn }
 func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 	limited, cancel := context.WithTimeout(ctx, poolerTimeout)
 	defer cancel()
-	if l.holder, err = pgx.ConnectConfig(limited, l.work.Config()); err == nil {
+	if l.holder, err = connectLike(limited, l.work); err == nil {
 		if locked, err = l.take(limited); err != nil || !locked {
 			err = errors.Join(err, l.unlock(context.WithoutCancel(ctx))) // disconnect: another migrator may need this server connection
 		}
@@ -124,6 +124,15 @@ func (l *pooledLock) try(ctx context.Context) (locked bool, err error) {
 		return false, errPoolTooSmall
 	}
 	return locked, err
+}
+
+// connectLike opens another connection with the settings of conn, in the way that conn was opened.
+func connectLike(ctx context.Context, conn *pgx.Conn) (*pgx.Conn, error) {
+	config := conn.Config()
+	if config.Connect2Options != nil {
+		return pgx.Connect2(ctx, config.ConnString(), *config.Connect2Options)
+	}
+	return pgx.ConnectConfig(ctx, config)
 }
 
 func (l *pooledLock) take(ctx context.Context) (locked bool, err error) {
