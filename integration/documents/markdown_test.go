@@ -11,9 +11,8 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // document holds the code blocks, links and heading anchors of a Markdown page.
@@ -41,41 +40,33 @@ func readDocument(t *testing.T, path string) document {
 	source := []byte(read(t, path))
 	d := document{path: path, anchors: map[string]bool{}}
 	lineOf := func(at int) int { return 1 + bytes.Count(source[:at], []byte("\n")) }
-	line := 1 // the first line of the current Markdown block, used to locate its links
-	err := ast.Walk(goldmark.DefaultParser().Parse(text.NewReader(source)), func(n ast.Node, entering bool) (ast.WalkStatus, error) {
+	err := ast.Walk(parser.New().Parse(source), func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if !entering {
 			return ast.WalkContinue, nil
 		}
-		if n.Type() == ast.TypeBlock && n.Lines().Len() > 0 {
-			line = lineOf(n.Lines().At(0).Start)
-		}
 		switch n := n.(type) {
-		case *ast.FencedCodeBlock:
-			b := block{line: line, text: string(n.Lines().Value(source))}
-			if n.Info != nil {
-				info, reason, _ := strings.Cut(string(n.Info.Value(source)), ":")
-				b.language, b.mark, _ = strings.Cut(strings.TrimSpace(info), " ")
-				b.reason = strings.TrimSpace(reason)
-			}
-			d.blocks = append(d.blocks, b)
 		case *ast.CodeBlock:
-			d.blocks = append(d.blocks, block{line: line, text: string(n.Lines().Value(source))})
+			b := block{line: lineOf(n.Pos()), text: n.Value.Str(source)}
+			if n.CodeBlockKind == ast.CodeBlockKindFenced {
+				b.line++
+			}
+			info, reason, _ := strings.Cut(n.Info.Str(source), ":")
+			b.language, b.mark, _ = strings.Cut(strings.TrimSpace(info), " ")
+			b.reason = strings.TrimSpace(reason)
+			d.blocks = append(d.blocks, b)
 		case *ast.HTMLBlock:
-			comment := string(n.Lines().Value(source))
+			line, comment := lineOf(n.Pos()), n.Value.Str(source)
 			if marker := strings.TrimSpace(comment); marker == emptyDatabase || marker == restNeedsCI || marker == needsDatabase {
 				d.blocks = append(d.blocks, block{line: line, mark: marker})
 			} else if hidden, found := strings.CutPrefix(comment, setupCommentPrefix); found {
-				d.blocks = append(d.blocks, block{line: line + 1, language: "sql", text: hidden})
+				d.blocks = append(d.blocks, block{line: line + 1, language: "sql", text: strings.TrimSuffix(hidden, "-->\n")})
 			}
 		case *ast.Heading:
-			d.anchors[anchor(string(n.Lines().Value(source)))] = true
+			d.anchors[anchor(n.Source()[0].Str(source))] = true
 		case *ast.Link:
-			if words, found := firstText(n); found {
-				line = lineOf(words.Segment.Start)
-			}
-			d.links = append(d.links, link{line, string(n.Destination)})
+			d.links = append(d.links, link{lineOf(n.Pos()), n.Destination.Str(source)})
 		case *ast.Image:
-			d.links = append(d.links, link{line, string(n.Destination)})
+			d.links = append(d.links, link{lineOf(n.Pos()), n.Destination.Str(source)})
 		}
 		return ast.WalkContinue, nil
 	})
@@ -83,17 +74,6 @@ func readDocument(t *testing.T, path string) document {
 		t.Fatal(err)
 	}
 	return d
-}
-
-// firstText returns the text node at the start of n, if any. An inline node such as a link has no source position, so callers use that of
-// its text.
-func firstText(n ast.Node) (*ast.Text, bool) {
-	for child := n.FirstChild(); child != nil; child = child.FirstChild() {
-		if words, found := child.(*ast.Text); found {
-			return words, true
-		}
-	}
-	return nil, false
 }
 
 // anchor returns the URL fragment that GitHub generates for a heading.
