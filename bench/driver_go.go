@@ -40,7 +40,7 @@ func (c *driverCall) maxAttempts() int {
 }
 
 // sqlActions call the SQL functions with prepared statements, on one connection.
-func sqlActions(_ context.Context, pool *pgxpool.Pool) (actions, error) { //nolint:unparam // every driver has this signature
+func sqlActions(_ context.Context, pool *pgxpool.Pool) (actions, error) {
 	column := func(ctx context.Context, query string, args ...any) ([]string, error) {
 		rows, _ := pool.Query(ctx, query, args...) // CollectRows returns the error
 		return pgx.CollectRows(rows, pgx.RowTo[string])

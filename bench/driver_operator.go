@@ -97,7 +97,7 @@ func (c *driverCall) importJobs(ctx context.Context, jobs []job) (created int, e
 }
 
 // cliActions start a process for each request, so their cost includes its start and its new sessions.
-func cliActions(context.Context, *pgxpool.Pool) (actions, error) { //nolint:unparam // every driver has this signature
+func cliActions(context.Context, *pgxpool.Pool) (actions, error) {
 	bulk := func(ctx context.Context, c *driverCall) (int, error) {
 		return c.Count, c.runCLI(ctx, func(string) {}, c.Action, "--status", c.Status, "--yes") // it fails unless it acts on all
 	}

@@ -56,9 +56,10 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 			return nil, invalidArgument("%s", problem)
 		}
 	}
-	// encoding/json writes \ufffd for invalid UTF-8. A valid json.RawMessage can contain that escape too, so if the payload has it, check
-	// whether args really contains invalid UTF-8.
-	if bytes.Contains(payload, []byte(`\ufffd`)) && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
+	// encoding/json writes U+FFFD for invalid UTF-8, and a custom marshaler may write its escape. Valid text can contain that character too,
+	// so if the payload has it, check whether args really contains invalid UTF-8.
+	replaced := bytes.ContainsRune(payload, '\ufffd') || bytes.Contains(payload, []byte(`\ufffd`))
+	if replaced && hasInvalidUTF8(reflect.ValueOf(args), map[reflect.Value]bool{}) {
 		return nil, invalidArgument("a string is not valid UTF-8, so JSON would alter it: use []byte for binary data, or strings.ToValidUTF8")
 	}
 	return payload, nil
@@ -72,7 +73,11 @@ func hasInvalidUTF8(v reflect.Value, seen map[reflect.Value]bool) bool {
 	}
 	seen[v] = true
 	if v.Kind() != reflect.Interface && v.CanInterface() {
-		if m, ok := reflect.TypeAssert[encoding.TextMarshaler](v); ok {
+		switch m := v.Interface().(type) {
+		case encoding.TextAppender:
+			text, err := m.AppendText(nil)
+			return err == nil && !utf8.Valid(text)
+		case encoding.TextMarshaler:
 			text, err := m.MarshalText()
 			return err == nil && !utf8.Valid(text)
 		}

@@ -2,6 +2,7 @@ package pgqueue
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"math/big"
 	"net/url"
@@ -26,6 +27,19 @@ type bareMessage struct {
 func (*bareMessage) ProtoReflect() {}
 
 // D15: arguments that JSON empties or alters are rejected.
+type streamed struct{ id int64 }
+
+func (s streamed) MarshalJSONTo(e *jsontext.Encoder) error { return e.WriteToken(jsontext.Int(s.id)) }
+
+type appended struct{ text string }
+
+func (a appended) AppendText(b []byte) ([]byte, error) { return append(b, a.text...), nil }
+
+// delegating is encoded by a nested call of json.Marshal, which replaces invalid UTF-8 before the outer call sees it.
+type delegating struct{ Name string }
+
+func (d delegating) MarshalJSON() ([]byte, error) { return json.Marshal(d.Name) }
+
 func TestArgumentsThatJSONLoses(t *testing.T) {
 	t.Parallel()
 	type hidden struct{ id int }
@@ -63,6 +77,15 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{unique, map[string]int{"caf\xe9": 1}, "UTF-8"},
 		{unique, hiddenText{"caf\xe9"}, "UTF-8"},
 		{unique, []any{"\ufffd", `\ufffd`, json.RawMessage(`"\ufffd"`), []byte{0xe9}, named{Skip: "\xe9"}, (*time.Time)(nil)}, ""},
+		{unique, delegating{"caf\xe9"}, "UTF-8"},
+		{unique, appended{"caf\xe9"}, "UTF-8"},
+		{unique, []any{struct{}{}, streamed{1}, appended{"a"}}, ""},
+		{unique, streamed{1}, ""},
+		{unique, struct {
+			streamed
+
+			Order int
+		}{streamed{1}, 2}, "encodes the whole struct"},
 		{plain, "caf\xe9", "UTF-8"},
 		{unique, hidden{id: 1}, "unexported"},
 		{plain, &hidden{id: 1}, "unexported"},

@@ -30,9 +30,11 @@ func JSONError(text []byte) (offset int, cause string) {
 	// json.Unmarshal reports the same offset for truncated input as for an invalid last byte. Appending a NUL tells them apart: if text is
 	// truncated, the error is at the NUL, beyond the end of text.
 	offset = len(text)
-	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(append(bytes.Clone(text), 0), new(json.RawMessage)))
-	if ok {
-		offset = max(int(syntax.Offset)-1, 0)
+	padded := append(bytes.Clone(text), 0)
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(padded, new(json.RawMessage)))
+	if ok { // the error's offset is after the invalid character
+		_, size := utf8.DecodeLastRune(padded[:syntax.Offset])
+		offset = int(syntax.Offset) - size
 	}
 	// encoding/json accepts invalid UTF-8 inside a string, so the first error may come before the one that it reports.
 	for i := 0; i <= offset && i < len(text); {
@@ -57,6 +59,6 @@ func JSONError(text []byte) (offset int, cause string) {
 	case c == '#' || bytes.HasPrefix(text[offset:], []byte("//")):
 		return offset, "JSON has no comments"
 	}
-	// encoding/json quotes only the first byte of the character.
-	return offset, strings.Replace(syntax.Error(), strconv.QuoteRune(rune(text[offset])), fmt.Sprintf("%q (%U)", c, c), 1)
+	// The code point tells characters apart that look alike.
+	return offset, strings.Replace(syntax.Error(), strconv.QuoteRune(c), fmt.Sprintf("%q (%U)", c, c), 1)
 }

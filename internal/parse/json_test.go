@@ -14,7 +14,7 @@ func TestCheckJSON(t *testing.T) {
 		"1\ufffd":                 "invalid character '\ufffd' (U+FFFD) after top-level value, at byte 2",
 		"{'a':1}":                 `invalid character '\'' (U+0027) looking for beginning of object key string, at byte 2`,
 		"tré":                     "invalid character 'é' (U+00E9) in literal true (expecting 'u'), at byte 3",
-		"\"a\tb\"":                `invalid character '\t' (U+0009) in string literal, at byte 3`,
+		"\"a\tb\"":                `invalid character '\t' (U+0009) in string, at byte 3`,
 		"[\"\xe9\",x]":            `the byte \xe9 is not valid UTF-8, at byte 3`,
 		"[x,\"\xe9\"]":            "invalid character 'x' (U+0078) looking for beginning of value, at byte 2",
 	} {

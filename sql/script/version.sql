@@ -51,6 +51,10 @@ begin
 	if (select c.relreplident <> 'f' from pg_class c where c.oid = 'pgqueue.schema_migration'::regclass) then
 		alter table pgqueue.schema_migration replica identity full;
 	end if;
+	-- tern gives the table a primary key, with which a restore or a subscription could not copy the row.
+	if exists (select from pg_constraint c where c.conrelid = 'pgqueue.schema_migration'::regclass and c.conname = 'schema_migration_pkey') then
+		alter table pgqueue.schema_migration drop constraint schema_migration_pkey;
+	end if;
 	if (select count(*) from pgqueue.schema_migration) <> 1 then
 		delete from pgqueue.schema_migration where true; -- pg-safeupdate requires a WHERE
 		insert into pgqueue.schema_migration (version) values ({{ .Version }});

@@ -17,7 +17,7 @@ function autocommits(db) {
   const has = (/** @type {string} */ method) => typeof db?.[method] === 'function';
   if (has('getTransactionStatus')) return db.readyForQuery && db.getTransactionStatus() === 'I'; // a recent pg
   if (has('raw') || has('executeQuery')) return !db.isTransaction; // Knex, Kysely
-  if (has('unsafe')) return has('begin') && !has('release'); // postgres.js
+  if (has('unsafe')) return has('end'); // postgres.js
   if (has('execute') && db.$client) return autocommits(db.$client); // Drizzle
   if (has('getRepository')) return !db.queryRunner?.isTransactionActive; // TypeORM
   return typeof db?.totalCount === 'number' || db?.isTransactionActive === false || has('getQueryInterface'); // pg, TypeORM, Sequelize
