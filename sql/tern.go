@@ -83,29 +83,12 @@ func createVersionTable(ctx context.Context, tx pgx.Tx) error {
 
 // sessionStatements maps each statement by which tern affects the caller's session to a replacement that does nothing. tern has no options
 // to turn these statements off. Its advisory lock would conflict with the application's own tern migrations, which use the same key, and
-// would outlive a failed transaction. "reset all" would discard the caller's settings. addPrimaryKey would block the queue's calls, and
-// fail if a restore has duplicated the table's row.
+// would outlive a failed transaction. "reset all" would discard the caller's settings.
 var sessionStatements = map[string]string{
-	addPrimaryKey:                   "select",
 	"select pg_advisory_lock($1)":   "select $1::pg_catalog.int8",
 	"select pg_advisory_unlock($1)": "select $1::pg_catalog.int8",
 	"reset all":                     "select",
 }
-
-// addPrimaryKey is the statement that tern runs whenever it finds its version table.
-const addPrimaryKey = `
-      do $$
-      begin
-        if not exists (
-          select 1 from pg_constraint
-          where conrelid = '` + VersionTable + `'::regclass
-          and contype = 'p'
-        ) then
-          alter table ` + VersionTable + ` add primary key (version);
-        end if;
-      end
-      $$;
-    `
 
 // recordVersion is the statement that tern runs after each migration. The module pg-safeupdate rejects it, because it has no WHERE.
 const recordVersion = "update " + VersionTable + " set version=$1"

@@ -63,6 +63,15 @@ func (s testDB) mustTern(t testing.TB, loaded []migration) (warnings string) {
 	return warnings
 }
 
+// dumpAfterTernStatus includes the primary key that tern gives its version table before it reads any migration.
+func (s testDB) dumpAfterTernStatus(t *testing.T) string {
+	t.Helper()
+	if _, err := migrate.NewMigrator(t.Context(), s.connect(t), VersionTable); err != nil {
+		t.Fatal(err)
+	}
+	return s.dump(t)
+}
+
 // By default tern commits after each migration, but pgqueue works only with the newest schema. The files for tern must therefore commit all
 // pending migrations or none.
 func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
@@ -70,7 +79,7 @@ func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
 	t.Parallel()
 	s := newDatabase(t)
 	mustMigrate(t, s.connect(t), mustLoad(t)[:4])
-	before := s.dump(t)
+	before := s.dumpAfterTernStatus(t)
 	broken := mustLoad(t)
 	broken[len(broken)-1].text += "perform 1 / 0;"
 	if _, err := s.tern(t, broken); err == nil || !strings.Contains(err.Error(), "division by zero") {
@@ -99,7 +108,7 @@ func TestTernRejectsWhatMigrateRejects(t *testing.T) {
 		conn := s.connect(t)
 		mustMigrate(t, conn, mustLoad(t)[:4])
 		execute(t, conn, change)
-		before := s.dump(t)
+		before := s.dumpAfterTernStatus(t)
 		_, err := s.as(want.role).tern(t, mustLoad(t))
 		var failed *pgconn.PgError
 		if !errors.As(err, &failed) || !strings.Contains(failed.Message, want.message) || !strings.Contains(failed.Detail, want.detail) {
