@@ -19,7 +19,7 @@ import (
 
 const (
 	graphileModule  = "graphile-worker"
-	graphileVersion = "0.18.0"
+	graphileVersion = "0.18.1"
 	// graphileTuned is the configuration that graphile-worker's authors use for their own benchmarks: the worker claims up to 500 jobs at a
 	// time, and writes outcomes in batches.
 	graphileTuned = `{"worker": {"localQueue": {"size": 500}, "completeJobBatchDelay": 0, "failJobBatchDelay": 0}}`
