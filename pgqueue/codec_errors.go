@@ -24,7 +24,8 @@ func (c valueCodec) unmarshal(text json.RawMessage, v any) error {
 		return err
 	}
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return redactedError{fmt.Sprintf("the value of field %q does not fit the Go type %s", mismatch.Field, mismatch.Type), err}
+		// mismatch.Field includes the keys of maps.
+		return redactedError{fmt.Sprintf("a value does not fit the Go type %s", mismatch.Type), err}
 	}
 	return redactedError{fmt.Sprintf("%T, whose text is left out because it may quote the value", err), err}
 }

@@ -80,3 +80,12 @@ func TestCodecRejects(t *testing.T) {
 		}
 	}
 }
+
+// A map's keys are part of the secret, and encoding/json names them in its errors.
+func TestCodecErrorHasNoMapKey(t *testing.T) {
+	var args struct{ Owed map[string]int }
+	err := testCodec(t).unmarshal(json.RawMessage(`{"Owed": {"secret": 12.5}}`), &args)
+	if err == nil || err.Error() != "a value does not fit the Go type int" {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -51,7 +51,7 @@ func (t *TaskType[T]) encode(args T) (json.RawMessage, error) {
 			return nil, err
 		}
 	}
-	if o.UniquePayload && reflect.TypeFor[T]().Kind() == reflect.Interface { // Define could not know the type
+	if reflect.TypeFor[T]().Kind() == reflect.Interface { // Define could not know the type
 		if problem := o.droppedField(reflect.TypeOf(args)); problem != "" {
 			return nil, invalidArgument("%s", problem)
 		}

@@ -40,6 +40,20 @@ type delegating struct{ Name string }
 
 func (d delegating) MarshalJSON() ([]byte, error) { return json.Marshal(d.Name) }
 
+// bypassed gets AppendText from its embedded field, and encoding/json prefers that to its own method.
+type bypassed struct {
+	appended
+
+	Port string
+}
+
+func (b bypassed) MarshalText() ([]byte, error) { return []byte(b.text + ":" + b.Port), nil }
+
+// slot has the same fault only as a map's key, for which encoding/json does not call MarshalJSON.
+type slot struct{ time.Time }
+
+func (s slot) MarshalText() ([]byte, error) { return []byte(s.Weekday().String()), nil }
+
 func TestArgumentsThatJSONLoses(t *testing.T) {
 	t.Parallel()
 	type hidden struct{ id int }
@@ -81,6 +95,16 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{unique, appended{"caf\xe9"}, "UTF-8"},
 		{unique, []any{struct{}{}, streamed{1}, appended{"a"}}, ""},
 		{unique, streamed{1}, ""},
+		{plain, bypassed{Port: "443"}, "define AppendText"},
+		{plain, struct{ Hosts []*bypassed }{}, "define AppendText"},
+		{plain, map[slot]int{}, "define AppendText"},
+		{plain, slot{}, ""},
+		{plain, struct{ appended }{}, ""},
+		{unique, struct {
+			Name string
+			Item named `json:",embed"`
+			Same named `json:",embed"`
+		}{}, "has the same name"},
 		{unique, struct {
 			streamed
 

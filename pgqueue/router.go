@@ -24,7 +24,9 @@ func ConfigureFailover(config *pgxpool.Config) { conn.ConfigureFailover(config) 
 // ReloadCredentials is a BeforeConnect hook for a pool whose credentials are rotated. pgx reads the password file, the service file and
 // the root certificates only when it parses the URL. With this hook, every new connection reads them again, including those that workers
 // open and that of [WorkerConfig.ListenConfig]. It replaces a user, password or root certificates that you have set in code, and keeps your
-// other TLS settings. It returns an error for a security setting that pgx would ignore, such as PGSSLCRL.
+// other TLS settings. pgx itself reads the client's certificate again, always from the path that it had at first.
+//
+// ReloadCredentials returns an error for a security setting that pgx would ignore, such as PGSSLCRL.
 func ReloadCredentials(ctx context.Context, config *pgx.ConnConfig) error {
 	return conn.ReloadCredentials(ctx, config)
 }

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/lib/pq"
 )
 
 func TestPlainRejectsReferences(t *testing.T) {
@@ -67,5 +69,18 @@ func TestCopyHasNoPrivateData(t *testing.T) {
 		if ok != c.restored || reported == ok || ok && (got.Status != 402 || got.code != c.err.code || got.status != c.err.status) {
 			t.Errorf("%s: restored as %#v, reported as unrestorable: %t", text, got, reported)
 		}
+	}
+}
+
+// lib/pq keeps the statement in an unexported field of its errors.
+func TestErrorOfLibPQ(t *testing.T) {
+	original := &pq.Error{Code: "23505", Message: "duplicate key"}
+	fieldsOf(reflect.ValueOf(original).Elem())["query"].SetString("insert 'secret'")
+	text, err := json.Marshal((&Recorder{Err: original}).Copy())
+	if err != nil || strings.Contains(string(text), "secret") {
+		t.Errorf("stored %s, error %v", text, err)
+	}
+	if got, ok := errors.AsType[*pq.Error](Decode(text, func(string, bool) {})); !ok || got.Code != original.Code {
+		t.Errorf("%s: restored as %#v", text, got)
 	}
 }
