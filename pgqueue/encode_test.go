@@ -49,8 +49,16 @@ type bypassed struct {
 
 func (b bypassed) MarshalText() ([]byte, error) { return []byte(b.text + ":" + b.Port), nil }
 
+type wrapper struct{ appended }
+
+func (w wrapper) MarshalText() ([]byte, error) { return []byte(w.text), nil }
+
 // slot has the same fault only as a map's key, for which encoding/json does not call MarshalJSON.
-type slot struct{ time.Time }
+type slot struct {
+	time.Time
+
+	Room int
+}
 
 func (s slot) MarshalText() ([]byte, error) { return []byte(s.Weekday().String()), nil }
 
@@ -95,11 +103,16 @@ func TestArgumentsThatJSONLoses(t *testing.T) {
 		{unique, appended{"caf\xe9"}, "UTF-8"},
 		{unique, []any{struct{}{}, streamed{1}, appended{"a"}}, ""},
 		{unique, streamed{1}, ""},
-		{plain, bypassed{Port: "443"}, "define AppendText"},
-		{plain, struct{ Hosts []*bypassed }{}, "define AppendText"},
-		{plain, map[slot]int{}, "define AppendText"},
+		{plain, bypassed{Port: "443"}, "encodes the whole struct"},
+		{plain, struct{ Hosts []*bypassed }{}, "encodes the whole struct"},
+		{plain, map[slot]int{}, "encodes the whole struct"},
 		{plain, slot{}, ""},
-		{plain, struct{ appended }{}, ""},
+		{plain, wrapper{}, ""},
+		{plain, struct {
+			json.Number
+
+			Currency string
+		}{"1.5", "EUR"}, "encodes the whole struct"},
 		{unique, struct {
 			Name string
 			Item named `json:",embed"`
