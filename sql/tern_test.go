@@ -17,6 +17,21 @@ import (
 	"github.com/pgqueue/pgqueue/sql/internal/source"
 )
 
+// addPrimaryKey is the statement that tern's package runs before any migration, and that the README's version of the CLI does not run.
+const addPrimaryKey = `
+      do $$
+      begin
+        if not exists (
+          select 1 from pg_constraint
+          where conrelid = '` + VersionTable + `'::regclass
+          and contype = 'p'
+        ) then
+          alter table ` + VersionTable + ` add primary key (version);
+        end if;
+      end
+      $$;
+    `
+
 // runTern emulates running "tern migrate" in a directory with the files from TernFiles. The real command is tested by the executable
 // examples in docs/operate/migration-tools.md.
 func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
@@ -27,6 +42,9 @@ func runTern(ctx context.Context, conn *pgx.Conn, loaded []migration) error {
 	folder := fstest.MapFS{}
 	for name, text := range files {
 		folder[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	if _, err := conn.Prepare(ctx, addPrimaryKey, "select"); err != nil { // replaces the statement, as in withTern
+		return err
 	}
 	m, err := migrate.NewMigrator(ctx, conn, VersionTable)
 	if err != nil {
@@ -63,15 +81,6 @@ func (s testDB) mustTern(t testing.TB, loaded []migration) (warnings string) {
 	return warnings
 }
 
-// dumpAfterTernStatus includes the primary key that tern gives its version table before it reads any migration.
-func (s testDB) dumpAfterTernStatus(t *testing.T) string {
-	t.Helper()
-	if _, err := migrate.NewMigrator(t.Context(), s.connect(t), VersionTable); err != nil {
-		t.Fatal(err)
-	}
-	return s.dump(t)
-}
-
 // By default tern commits after each migration, but pgqueue works only with the newest schema. The files for tern must therefore commit all
 // pending migrations or none.
 func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
@@ -79,7 +88,7 @@ func TestTernCommitsAllMigrationsOrNone(t *testing.T) {
 	t.Parallel()
 	s := newDatabase(t)
 	mustMigrate(t, s.connect(t), mustLoad(t)[:4])
-	before := s.dumpAfterTernStatus(t)
+	before := s.dump(t)
 	broken := mustLoad(t)
 	broken[len(broken)-1].text += "perform 1 / 0;"
 	if _, err := s.tern(t, broken); err == nil || !strings.Contains(err.Error(), "division by zero") {
@@ -108,7 +117,7 @@ func TestTernRejectsWhatMigrateRejects(t *testing.T) {
 		conn := s.connect(t)
 		mustMigrate(t, conn, mustLoad(t)[:4])
 		execute(t, conn, change)
-		before := s.dumpAfterTernStatus(t)
+		before := s.dump(t)
 		_, err := s.as(want.role).tern(t, mustLoad(t))
 		var failed *pgconn.PgError
 		if !errors.As(err, &failed) || !strings.Contains(failed.Message, want.message) || !strings.Contains(failed.Detail, want.detail) {
